@@ -130,6 +130,8 @@ export const DECIMAL_DIGITS_MAX = 38
 
 export const BOOLEAN = { kind: 'boolean' } as const
 export const TINYINT = { kind: 'integer', bits: 8, isSigned: true, meaning: 'sql' } as const
+/** DuckDB reads some Parquet files so. Shoal's tables have a TIMESTAMPTZ instead. */
+export const TIMESTAMPTZ_NS = { kind: 'opaque', name: 'TIMESTAMPTZ_NS' } as const
 export const SMALLINT = { ...TINYINT, bits: 16 } as const
 export const INTEGER = { ...TINYINT, bits: 32 } as const
 export const BIGINT = { ...TINYINT, bits: 64 } as const

@@ -1,6 +1,7 @@
-import { isAnyTimestamp, type DataType } from '../../rows/types/data-type.ts'
+import { isAnyTimestamp, TIMESTAMP, type DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { dayOf } from '../duckdb/instants.ts'
+import { castOperand } from './time-casts.ts'
 
 /** A value before and after a cast, both as SQL. */
 export interface Conversion {
@@ -22,6 +23,7 @@ function resultOf(value: string, from: DataType, to: DataType): string {
   if (from.kind === 'float' && to.kind === 'decimal') return cast(`${value}::VARCHAR`)
   // A long sum of integers becomes the same float as its text.
   if (from.kind === 'decimal' && from.scale === 0 && to.kind === 'float') return cast(`${value}::VARCHAR`)
-  if (from.kind === 'timestamp' && isAnyTimestamp(to)) return cast(`TRY_CAST(${value} AS TIMESTAMP)`)
-  return cast(value)
+  if (from.kind === 'timestamp' && isAnyTimestamp(to))
+    return cast(`TRY_CAST(${castOperand(value, from, TIMESTAMP)} AS TIMESTAMP)`)
+  return cast(castOperand(value, from, to))
 }

@@ -12,6 +12,7 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { isUtcMidnight } from '../duckdb/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
+import { hasNanoseconds, OFFSET, WORD_AFTER_TIME } from './time-casts.ts'
 
 /**
  * What DuckDB's casts lose without an error, how to check a value for it, and what each way of converting does about it.
@@ -52,8 +53,6 @@ const SHORT_YEAR = /^\s*\d\d?[-/\\ ]\d\d?[-/\\ ]\d/
 const TWO_DATES = /^\s*\d{4}[-/]\d\d?[-/]\d\d?\D.*\d{4}[-/]\d/
 const TIME_OF_DAY = /\d[ T][0:.]*[1-9]/
 const NANOSECONDS = /\.\d{6}\d*[1-9]/
-/** An offset from UTC other than zero. */
-const OFFSET = /:\d\d(?:\.\d*)?\s*[+-][0:]*[1-9]/
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
 const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 
@@ -172,6 +171,24 @@ export const LOSSES = {
     ways: { ...NOT_STORED, comparison: 'warn' },
     reasons: { comparison: 'loses its offset: omit that, or cast the text to TIMESTAMPTZ for the instant' },
   },
+  /** '… 10:00:00+02:00' → 10:00:00 as a TIMESTAMP_NS, which Shoal converts to UTC */
+  offsetOfNanoseconds: {
+    applies: fromText(hasNanoseconds),
+    occurs: ({ value }) => matches(value, OFFSET),
+    pattern: OFFSET,
+    ways: { comparison: 'avoid' },
+    reasons: { comparison: 'loses its offset: give the time in UTC' },
+  },
+  /** '… 10:00:00 PM' → 10:00:00. The other ways fail in `castOperand`. */
+  wordAfterTime: {
+    applies: fromText(to => to.kind === 'timestamp'),
+    occurs: ({ value }) => matches(value, WORD_AFTER_TIME),
+    pattern: WORD_AFTER_TIME,
+    ways: { comparison: 'refuse' },
+    reasons: {
+      comparison: 'loses what follows its time: omit that, or cast the text to TIMESTAMPTZ for an instant',
+    },
+  },
 
   /** '["a\nb"]' → [anb]. The cast has a syntax of its own, which reads most JSON, but no object as a map. */
   jsonSyntax: {
@@ -277,10 +294,6 @@ function fromText(isTarget: (to: DataType) => boolean): Loss['applies'] {
 
 function isFloat32(type: DataType): boolean {
   return type.kind === 'float' && type.bits === 32
-}
-
-function hasNanoseconds(type: DataType): boolean {
-  return type.kind === 'timestamp' && type.unit === 'ns'
 }
 
 /** Whether even ordinary values may differ after a cast there and back. */

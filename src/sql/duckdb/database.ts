@@ -27,6 +27,7 @@ import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
+import { DIALECT_MACROS } from './version/macros.ts'
 import { DIALECT_SETTINGS } from './version/settings.ts'
 import { FAULTS, faultsWith, type FaultName } from './version/faults.ts'
 
@@ -407,7 +408,7 @@ async function lockedInstance(
   })
   const connection = await duckdb.connect()
   await connection.run(
-    `SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
+    `${DIALECT_MACROS}; SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
       `SET GLOBAL partitioned_write_max_open_files = 512; SET GLOBAL Calendar = 'gregorian'; ` +
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )

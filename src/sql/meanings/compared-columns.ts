@@ -13,6 +13,7 @@ import {
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../conversions/conversion.ts'
 import { LOSSES } from '../conversions/losses.ts'
+import { castOperand } from '../conversions/time-casts.ts'
 import { atUtc } from '../duckdb/instants.ts'
 import { FAILURE_MARK, failingCondition } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
@@ -202,6 +203,8 @@ export class ComparedColumns {
   #exactCast(to: DataType): string | undefined {
     if (LOSSES.offsetOfInstant.applies(VARCHAR, to))
       return this.#query.spec.isZoned ? undefined : atUtc('x::TIMESTAMPTZ')
+    if (LOSSES.offsetOfNanoseconds.applies(VARCHAR, to))
+      return `${castOperand('x', VARCHAR, to)}::${sqlName(to)}`
     if (!LOSSES.jsonSyntax.applies(VARCHAR, to) || !containsKind(to, 'text') || containsKind(to, 'enum'))
       return undefined
     const isJson = LOSSES.jsonSyntax.occurs(conversionOf('x', VARCHAR, to))

@@ -12,6 +12,7 @@ import {
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../conversions/conversion.ts'
 import { LOSSES, lossesOf, type Loss } from '../conversions/losses.ts'
+import { castOperand } from '../conversions/time-casts.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
 import { isOfFormerView } from '../parser/former-views.ts'
@@ -85,7 +86,8 @@ export class ComparedTexts {
     for (const response of REPORTED)
       for (const loss of comparisonLosses(to, response)) await this.#report(loss, texts, to, response)
     for (const loss of comparisonLosses(to, 'avoid'))
-      if ((await this.#suffering(loss, texts, to)).length > 0)
+      if (loss === LOSSES.offsetOfNanoseconds) await this.#report(loss, texts, to, 'refuse')
+      else if ((await this.#suffering(loss, texts, to)).length > 0)
         return loss === LOSSES.offsetOfInstant ? TIMESTAMPTZ : numberTypeFor(texts, to)
     return described
   }
@@ -106,7 +108,7 @@ export class ComparedTexts {
       for (const loss of comparisonLosses(to, response)) await report(loss, response)
     for (const loss of comparisonLosses(to, 'avoid')) {
       // Another type for the constant would change that of a result, as in coalesce().
-      if (loss !== LOSSES.offsetOfInstant && !isComparison(site)) {
+      if (to.kind !== 'timestamp' && !isComparison(site)) {
         await report(loss, 'refuse')
         continue
       }
@@ -138,10 +140,9 @@ export class ComparedTexts {
     const { binder } = this.#query
     const values = new Map<string, Expression>()
     if (texts.length === 0) return values
-    if (isInstant(to)) {
-      const rows = await binder.database.rows<[string, string]>(
-        `SELECT v, v::TIMESTAMPTZ::VARCHAR ${fromTexts(texts)}`,
-      )
+    if (to.kind === 'timestamp') {
+      const converted = isInstant(to) ? 'v::TIMESTAMPTZ::VARCHAR' : castOperand('v', VARCHAR, to)
+      const rows = await binder.database.rows<[string, string]>(`SELECT v, ${converted} ${fromTexts(texts)}`)
       return new Map(rows.map(([text, inUtc]) => [text, constant(inUtc)]))
     }
     const type = sqlName(numberTypeFor(texts, to))
@@ -162,7 +163,8 @@ export class ComparedTexts {
     const candidates = texts.filter(text => loss.pattern?.test(text))
     if (candidates.length === 0) return []
     const conversion = conversionOf('v', VARCHAR, to)
-    const condition = `${conversion.result} IS NOT NULL AND (${loss.occurs(conversion)})`
+    const result = `coalesce(${conversion.result}, TRY_CAST(v AS ${sqlName(to)}))`
+    const condition = `${result} IS NOT NULL AND (${loss.occurs(conversion)})`
     const rows = await this.#query.binder.database.rows<[string]>(
       `SELECT v ${fromTexts(candidates)} WHERE ${condition}`,
     )

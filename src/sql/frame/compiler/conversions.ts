@@ -5,10 +5,12 @@ import {
   DOUBLE,
   FLOAT,
   INTEGER,
+  TIMESTAMP,
   type DataType,
 } from '../../../rows/types/data-type.ts'
 import { conversionOf, type Conversion } from '../../conversions/conversion.ts'
 import { LOSSES, lossesOf, type Loss } from '../../conversions/losses.ts'
+import { castOperand, roundsNanoseconds } from '../../conversions/time-casts.ts'
 import { withLeaves, type Step } from '../tree/leaves.ts'
 import { newVariable, reusing } from '../tree/lambdas.ts'
 import { fieldShape, isDecimal, isDouble, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
@@ -27,6 +29,13 @@ export function suffers(loss: Loss, value: Sql, { from, to }: Pick<Conversion, '
 export function asText(value: Term): Sql {
   const text = sql`CAST(${value} AS VARCHAR)`
   return isDouble(value.shape) ? sql`regexp_replace(${text}, ${quotedText(POINT_ZERO)}, '\\1')` : text
+}
+
+/** A value that DuckDB can cast to `to` without rounding its nanoseconds up. */
+export function forTimeCast(value: Term, to: DataType): Term {
+  if (value.shape !== 'nanoseconds' || !roundsNanoseconds(to)) return value
+  const cut = (time: string): string => castOperand(time, { ...TIMESTAMP, unit: 'ns' }, to)
+  return { sql: reusing(value, time => applied(cut, time)), shape: 'other' }
 }
 
 /** A value as it enters a list, a struct or a udf, where nothing would convert a `wide` one later. */

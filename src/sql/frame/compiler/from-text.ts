@@ -15,6 +15,7 @@ import {
   withNumbersMarked,
 } from '../../conversions/json-numbers.ts'
 import { LOSSES, lossesOf } from '../../conversions/losses.ts'
+import { castOperand } from '../../conversions/time-casts.ts'
 import { lambda, reusing, withVariable } from '../tree/lambdas.ts'
 import {
   applied,
@@ -64,7 +65,8 @@ export function fromText(given: Sql, to: DataType, casting: Casting): Sql | unde
       if (cast === 'TRY_CAST') return sql`${when} NULL`
       return sql`${when} CAST(CAST(${failure(text, loss.reasons![way]!)} AS VARCHAR) AS ${typeName(to)})`
     })
-    return sql`(CASE ${separated(cases, ' ')} ELSE ${plainCast(text, to, casting)} END)`
+    const operand = applied(each => castOperand(each, VARCHAR, to), text)
+    return sql`(CASE ${separated(cases, ' ')} ELSE ${plainCast(operand, to, casting)} END)`
   })
 }
 

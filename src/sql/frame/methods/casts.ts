@@ -1,7 +1,7 @@
 import { isInstant, isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { asText } from '../compiler/conversions.ts'
+import { asText, forTimeCast } from '../compiler/conversions.ts'
 import type { CallNode } from '../compiler/expression-tree.ts'
 import { fromText, outlineOf, plainCast, type Casting, type CastKeyword } from '../compiler/from-text.ts'
 import { castRational } from '../exact/rounding.ts'
@@ -37,10 +37,11 @@ function castTo(value: Term, type: DataType, cast: CastKeyword, isZoned: boolean
   return { sql: convert(withTextsParsed(value, type, how) ?? value.sql), shape }
 }
 
-/** Converts those texts of a value for which a plain cast would not do. Undefined if it has none. */
+/** Converts those texts and times of a value for which a plain cast would not do. Undefined if it has none. */
 function withTextsParsed(value: Term, type: DataType, how: Casting): Sql | undefined {
   return withLeaves(value, (leaf, path) => {
     const to = path.reduce(partOf, type)
+    if (leaf.shape === 'nanoseconds' && to !== undefined) return forTimeCast(leaf, to).sql
     if (leaf.shape !== 'text' || to === undefined) return undefined
     if (isScalar(to)) return fromText(leaf.sql, to, how)
     const outline = outlineOf(to)

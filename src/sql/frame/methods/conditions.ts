@@ -42,7 +42,10 @@ export function condition(formula: Formula, { allowsNull = false } = {}): Method
 function isIn(name: string, self: unknown, values: unknown): CallNode {
   const expected = 'an array of values other than null, which isNull() finds'
   checkArgument(Array.isArray(values) && !values.includes(null), name, expected, values)
-  if (values.length > 0 && values.length <= LISTED_MAX)
+  // As in other comparisons, null gives null.
+  if (values.length === 0)
+    return conditionNode(name, [nodeOf(self)], value => sql`(CASE WHEN ${value} IS NOT NULL THEN false END)`)
+  if (values.length <= LISTED_MAX)
     return conditionNode(
       name,
       [self, ...values].map(nodeOf),

@@ -1,6 +1,8 @@
-import { asText, failure } from '../compiler/conversions.ts'
+import { DATE, TIMESTAMP } from '../../../rows/types/data-type.ts'
+import { asText, failure, forTimeCast } from '../compiler/conversions.ts'
 import { reusing, withVariable } from '../tree/lambdas.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import type { Shape } from '../tree/shape.ts'
 import { keyword, parameter, quotedText, sql, type Sql, type Term } from '../tree/sql.ts'
 import { checkArgument, flagOption } from './arguments.ts'
 import { method, returning, type Formula, type Method, type Methods } from './method.ts'
@@ -35,22 +37,19 @@ export const TIME_METHODS = {
   },
   addDays: adding('to_days'),
   addMonths: adding('to_months'),
-  diffDays: returning(
-    'integer',
-    (end, start) => sql`CAST(CAST(${end} AS DATE) - CAST(${start} AS DATE) AS INTEGER)`,
-  ),
+  diffDays: returning('integer', (end, start) => sql`CAST(${asDate(end)} - ${asDate(start)} AS INTEGER)`),
   format(name, self, given) {
     const format = parameter(formatArgument(name, given))
-    return returning('text', time => sql`strftime(${asTime(time)}, ${format})`)(name, self)
+    return returning('text', time => sql`strftime(${withType(time)}, ${format})`)(name, self)
   },
-  parseDate(name, self, format, options) {
-    const parse = parser(name, formatArgument(name, format), options)
-    return returning('date', text => sql`CAST(${parse(text)} AS DATE)`)(name, self)
+  parseDate(name, self, given, options) {
+    const format = formatArgument(name, given)
+    const parse = parser(name, format, options)
+    return returning('date', text => asDate({ sql: parse(text), shape: parsedShape(format) }))(name, self)
   },
   parseTimestamp(name, self, given, options) {
     const format = formatArgument(name, given)
-    const hasZone = specifiersOf(format).includes('%z')
-    return returning(hasZone ? 'instant' : 'other', parser(name, format, options))(name, self)
+    return returning(parsedShape(format), parser(name, format, options))(name, self)
   },
 } satisfies Methods
 
@@ -82,6 +81,12 @@ function parser(name: string, format: string, options: unknown): Formula {
   }
   if (!specifiers.includes('%Y')) return value => parse(asText(value))
   return value => withVariable(asText(value), text => withFullYear(text, parse(text), orNull))
+}
+
+function parsedShape(format: string): Shape {
+  const specifiers = specifiersOf(format)
+  if (specifiers.includes('%z')) return 'instant'
+  return specifiers.includes('%n') ? 'nanoseconds' : 'other'
 }
 
 function specifiersOf(format: string): string[] {
@@ -122,8 +127,17 @@ function adding(interval: 'to_days' | 'to_months'): Method {
   )
 }
 
-/** DuckDB cannot choose among the overloads of a function for a NULL without a type. */
+function asDate(value: Term): Sql {
+  return sql`CAST(${forTimeCast(value, DATE)} AS DATE)`
+}
+
+/** The argument of a function that has no overload for nanoseconds. */
 function asTime(value: Term): Term {
+  return withType(forTimeCast(value, TIMESTAMP))
+}
+
+/** DuckDB cannot choose among the overloads of a function for a NULL without a type. */
+function withType(value: Term): Term {
   return value.shape === 'null' ? { sql: sql`CAST(NULL AS TIMESTAMP)`, shape: 'other' } : value
 }
 

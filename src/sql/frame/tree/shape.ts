@@ -19,6 +19,7 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
  * - `rational`: a DOUBLE from arithmetic on decimals, which is rounded as its exact value would be
  * - `date`, `text`: a DATE, a VARCHAR
  * - `instant`: a TIMESTAMP or TIMESTAMPTZ that is known to hold points in time
+ * - `nanoseconds`: a TIMESTAMP_NS, which DuckDB's functions and casts would round into the next day
  * - `null`: the constant NULL, which takes the type of the values beside it
  * - `empty`: null in all rows of an RDD or of text files; it is stored as text or JSON, but used like the constant NULL
  */
@@ -37,6 +38,7 @@ type ScalarShape =
   | 'rational'
   | 'date'
   | 'instant'
+  | 'nanoseconds'
   | 'text'
   | 'null'
   | 'empty'
@@ -100,6 +102,7 @@ export function shapeOf(type: DataType): Shape {
     case 'date':
       return type.kind
     case 'timestamp':
+      if (type.unit === 'ns') return 'nanoseconds'
       return type.meaning === 'instant' ? 'instant' : 'other'
     case 'timestamptz':
       return type.meaning === 'local-text' ? 'other' : 'instant'

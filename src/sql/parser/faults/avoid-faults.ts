@@ -6,6 +6,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { FAULTS, faultsWith, type Fault, type FaultName } from '../../duckdb/version/faults.ts'
 import { Binder } from '../binder.ts'
 import { ifDistributable } from '../not-distributable.ts'
+import { mayNeedRestoring, restoreDialect } from '../restored-dialect.ts'
 import { tokensOf, type Token } from '../tokens.ts'
 import type { Query } from '../tree.ts'
 import { DETECTORS } from './detectors.ts'
@@ -50,12 +51,14 @@ async function safeQueryOf(sql: string, binder: Binder): Promise<SafeQuery> {
   if (all.length > PARSED_TOKENS_MAX) return { sql, faults: toDetect }
   const toRewrite = faultsWith('rewrite').filter(isSuspected)
   const suspected = [...toDetect, ...toRewrite]
-  const tree = suspected.length === 0 ? undefined : await treeOf(sql, binder)
+  const mayDiffer = mayNeedRestoring(present)
+  const tree = suspected.length === 0 && !mayDiffer ? undefined : await treeOf(sql, binder)
   if (tree === undefined) return { sql, faults: suspected }
   const faults = toDetect.filter(name => DETECTORS[name](tree))
-  const rewritten = await ifDistributable(async () =>
-    (await rewriteFaults(tree, binder, toRewrite)) ? await binder.print(tree) : sql,
-  )
+  const rewritten = await ifDistributable(async () => {
+    const isRestored = mayDiffer && (await restoreDialect(tree, binder))
+    return (await rewriteFaults(tree, binder, toRewrite)) || isRestored ? await binder.print(tree) : sql
+  })
   return rewritten === undefined ? { sql, faults: [...faults, ...toRewrite] } : { sql: rewritten, faults }
 }
 

@@ -15,7 +15,16 @@ import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import { atUtc } from '../../duckdb/instants.ts'
 import type { Staging } from '../files/staged-files.ts'
-import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from '../inference/value-checks.ts'
+import {
+  CHANGED,
+  leafVerdict,
+  leavesAt,
+  parsed,
+  SUSPECT,
+  verdictOf,
+  withCastOperands,
+} from '../inference/value-checks.ts'
+import { inMicroseconds } from '../parquet/lost-nanoseconds.ts'
 import { syntaxOf } from '../../duckdb/reader-syntax.ts'
 import { warnOfDropped } from '../files/malformed-records.ts'
 import { droppedCsvRecord, isWellFormed } from './dropped-records.ts'
@@ -156,11 +165,16 @@ export class CheckedScan {
       ? [names.map(name => `${identifier(name)} IS NOT NULL`).join(' OR ')]
       : []
     for (const [index, { name, type }] of this.#columns.entries()) {
-      const [check] = this.#checks.get(folded(name)) ?? []
+      const checks = this.#checks.get(folded(name)) ?? []
+      const [check] = checks
       if (check === undefined) continue
       const raw = identifier(name)
       const isText = check.kind === 'parsed' && check.path.length === 0
-      items.push(`${isText ? parsed(check, raw) : `TRY_CAST(${raw} AS ${sqlName(type)})`} AS ${typed(index)}`)
+      const texts = checks.filter(({ kind, isDeclared }) => kind === 'parsed' && isDeclared)
+      const value = isText
+        ? parsed(check, raw)
+        : `TRY_CAST(${withCastOperands(raw, texts)} AS ${sqlName(type)})`
+      items.push(`${value} AS ${typed(index)}`)
       if (isLenient && format === 'csv') conditions.push(`${typed(index)} IS NOT NULL OR ${raw} IS NULL`)
     }
     // DuckDB's reader does not tell whether it has dropped a record, so the files are always suspect.
@@ -170,7 +184,7 @@ export class CheckedScan {
     return `(SELECT ${items.join(', ')} FROM ${read}${where && ` WHERE ${where}`})`
   }
 
-  #valueOf({ name }: TypedColumn, index: number): string {
+  #valueOf({ name, type }: TypedColumn, index: number): string {
     const { constants, guessedWhole } = this.#scan
     const ofFile = (values: (string | null)[]): string =>
       values.length === 1 ? literal(values[0]!) : `${literalList(values)}[file_index::BIGINT + 1]`
@@ -186,7 +200,7 @@ export class CheckedScan {
       return `CASE WHEN ${raw} <> trunc(${raw}) OR abs(${raw}) > ${Number.MAX_SAFE_INTEGER} THEN ${failure} ELSE ${raw} END`
     }
     const verdicts = (this.#checks.get(folded(name)) ?? []).map(check => this.#verdict(check, index))
-    if (verdicts.length === 0) return raw
+    if (verdicts.length === 0) return this.#scan.format === 'parquet' ? inMicroseconds(raw, type) : raw
     const worst = verdicts.length === 1 ? verdicts[0] : `greatest(${verdicts.join(', ')})`
     return (
       `CASE WHEN ${worst} IS NULL THEN ${typed(index)} WHEN ${worst} = ${CHANGED} THEN error('${MISMATCH}') ` +

@@ -20,7 +20,7 @@ import {
   type TextSample,
 } from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
-import { DeclaredColumns } from '../inference/declared-columns.ts'
+import { DeclaredColumns, timeChecks } from '../inference/declared-columns.ts'
 import { isTemporal } from '../inference/type-families.ts'
 import type { Dialect } from './csv-dialect.ts'
 import { declaredIn } from './declared-dialect.ts'
@@ -108,6 +108,7 @@ export async function csvColumns(
         ...(inferredColumns.get(group) ?? []).flatMap(inferred => checkOf(inferred, 'csv') ?? []),
         ...declared.checksOf(samples.get(group)!),
         ...yearChecks(group, own, options),
+        ...(options.detects === false ? undetectedChecks(group, options) : []),
       ]
       return readingOf(group, own, checksBeside(texts, checks), options)
     })
@@ -142,7 +143,12 @@ function textSampleOf(group: HeaderGroup): TextSample {
   }
 }
 
-/** With auto_detect = false there are none, and DuckDB's reader converts declared columns unchecked. */
+function undetectedChecks({ columns }: HeaderGroup, options: ReaderOptions): TypedCheck[] {
+  const leaves = Array.from(declaredIn(columns, options), ([column, type]) => ({ column, path: [], type }))
+  return timeChecks(leaves, options)
+}
+
+/** With auto_detect = false there are none, and DuckDB's reader converts all but dates and times unchecked. */
 function declaredColumnsOf(group: HeaderGroup, sample: TextSample, options: ReaderOptions): InferredColumn[] {
   if (options.detects === false) return []
   return Array.from(declaredIn(group.columns, options), ([column, type]) => ({

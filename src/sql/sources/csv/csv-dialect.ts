@@ -43,6 +43,8 @@ type Sniffed = [
 const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
 /** How much of a sample is searched for too many columns: two lines of the default maximum size. */
 const COUNTED_BYTES = 4_000_000
+/** The sniffer would also try HUGEINT and BIGNUM, but `verifyTypes` chooses the type of long integers. */
+const CANDIDATES = `auto_type_candidates = ['BOOLEAN', 'TIME', 'DATE', 'TIMESTAMP', 'TIMESTAMPTZ', 'BIGINT', 'DOUBLE', 'VARCHAR']`
 /** Options that the sniffer's result already reflects. */
 const SETTLED = [
   'columns',
@@ -85,7 +87,7 @@ export async function sniffDialect(
   if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
     return await sniffWith({ delim: literal(named), skip: '1' })
   checkColumnCount(path, await leastColumns(sample, passed), 'read it with csv() as an RDD')
-  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...(passed.has('auto_type_candidates') ? [] : [CANDIDATES]), ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows::INTEGER, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
   const skipped = Number(passed.get('skip')) || 0

@@ -2,8 +2,17 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { storedNames, type StoredName } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
-import { containsKind, DOUBLE, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import {
+  containsKind,
+  DOUBLE,
+  isAnyTimestamp,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
+import { castOperand, hasNanoseconds } from '../../conversions/time-casts.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, reader } from '../../duckdb/sql-text.ts'
@@ -108,6 +117,13 @@ function adaptedValue(value: string, from: DataType, to: DataType, place: Place)
   }
   if (from.kind === 'list' && to.kind === 'list')
     return `list_transform(${value}, lambda ${item}: ${adaptedValue(item, from.item, to.item, below('element'))})`
+  if (hasNanoseconds(from) && isAnyTimestamp(to))
+    return adaptedValue(
+      castOperand(value, from, to),
+      from.kind === 'timestamp' ? TIMESTAMP : TIMESTAMPTZ,
+      to,
+      place,
+    )
   const scalar = isWidening(from, to) ? value : convertedScalar(value, from, to)
   if (scalar !== undefined) return scalar
   throw badContent(

@@ -1,6 +1,15 @@
-import { BIGINT, DATE, TIMESTAMP, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
+import {
+  BIGINT,
+  DATE,
+  TIMESTAMP,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { castOperand, hasCastOperand } from '../../conversions/time-casts.ts'
+import type { Database } from '../../duckdb/database.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { folded } from '../../duckdb/sql-text.ts'
+import { folded, literalList } from '../../duckdb/sql-text.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { InspectionContext } from './file-inspection.ts'
 import { describedTypes } from './declared-types.ts'
@@ -60,9 +69,26 @@ export async function fileConstants(
         ? (fractionWarning(name, values, files, options.syntax) ??
           mixedZoneWarning(name, values, files, options.syntax))
         : undefined
-    constants.push({ name, type: type ?? VARCHAR, values, warning })
+    const isDeclared = type !== undefined && type !== fitting?.[0]
+    const texts = isDeclared ? await castOperands(values, type, database) : values
+    constants.push({ name, type: type ?? VARCHAR, values: texts, warning })
   }
   return constants
+}
+
+/** Tasks and the planner cast the values of folders to the type of their column. */
+async function castOperands(
+  values: (string | null)[],
+  to: DataType,
+  database: Database,
+): Promise<(string | null)[]> {
+  if (!hasCastOperand(to)) return values
+  const distinct = `unnest(${literalList([...new Set(values)])}::VARCHAR[]) AS texts(v)`
+  const rows = await database.rows<[string | null, string | null]>(
+    `SELECT v, ${castOperand('v', VARCHAR, to)} FROM ${distinct}`,
+  )
+  const operands = new Map(rows)
+  return values.map(value => operands.get(value) ?? null)
 }
 
 /** Files whose folders name different columns get none of them. @param columns Those of the table. */

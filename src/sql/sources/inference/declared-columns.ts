@@ -1,13 +1,14 @@
 import { classifyValues } from '../../../rdd/io/untidy/classifier.ts'
 import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
 import { containsKind, containsType, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { hasCastOperand } from '../../conversions/time-casts.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, literal, literalList } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { fittingOrders, NO_DATE, ordersOf } from './date-orders.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
-import { nestedColumns } from './nested-types.ts'
+import { nestedColumns, type Leaf } from './nested-types.ts'
 import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { typeFamily } from './type-families.ts'
 import { declaredLoss } from './type-mismatch.ts'
@@ -172,7 +173,10 @@ export class DeclaredColumns {
   #needsCheck(column: InferredColumn): boolean {
     const { type, format, marks, sample } = column
     const family = typeFamily(type)
-    if (family === undefined) return needsJsonParser(type)
+    // DuckDB's reader would drop the offset of a TIMESTAMP_NS, and round a TIMESTAMP_S into the next day.
+    if (family === undefined && type.kind === 'timestamp')
+      return namedFormat(type, this.#options) === undefined
+    if (family === undefined) return needsOwnParser(type, this.#options)
     // Only DuckDB's reader applies the user's format to nested values.
     if (family === 'time' && !takesFormat(column) && namedFormat(type, this.#options) !== undefined)
       return false
@@ -188,10 +192,18 @@ export class DeclaredColumns {
     const isUnsearched = marks !== undefined || (this.#options.dropsMalformed && sample.formats !== undefined)
     if (type.kind === 'decimal' && column.path.length === 0)
       return classes.has(TINY) || (!sample.isComplete && isUnsearched)
-    if (sample.isComplete) return false
+    // DuckDB's reader refuses a date with a zone.
+    if (sample.isComplete) return type.kind === 'date' && !isAllPlain(classes)
     // The check of an integer only warns of rounding, which the sample may have done already.
     return family === 'time' || (family === 'integer' && !classes.has(LOSSY))
   }
+}
+
+/** The checks of the dates and times among columns that DuckDB's reader would otherwise convert unchecked. */
+export function timeChecks(leaves: readonly Leaf[], options: NotationOptions): TypedCheck[] {
+  return leaves
+    .filter(({ type }) => hasCastOperand(type) && namedFormat(type, options) === undefined)
+    .map(leaf => ({ ...leaf, kind: 'parsed', isDeclared: true, mayRound: true }))
 }
 
 /** Applies the notation that the reader's options name. */
@@ -213,12 +225,17 @@ function takesFormat({ type, path }: InferredColumn): boolean {
   return typeFamily(type) === 'time' && path.length === 0
 }
 
-/** Such a CSV column may have JSON with escapes or maps. A check is a CASE, so it cannot return a fixed-size array. */
-function needsJsonParser(type: DataType): boolean {
+/**
+ * Such a CSV column may have JSON with escapes or maps, or times that a plain cast would misread. A check is a CASE, so it
+ * cannot return a fixed-size array.
+ */
+function needsOwnParser(type: DataType, options: NotationOptions): boolean {
   if (containsType(type, part => part.kind === 'list' && part.size !== undefined)) return false
   if (containsKind(type, 'map')) return true
   const { leaves } = nestedColumns([{ name: '', type }])
-  return leaves.some(leaf => leaf.path.length > 0 && leaf.type.kind === 'text')
+  const isMisread = (part: DataType): boolean =>
+    part.kind === 'text' || (hasCastOperand(part) && namedFormat(part, options) === undefined)
+  return leaves.some(leaf => leaf.path.length > 0 && isMisread(leaf.type))
 }
 
 function isAllPlain(classes: Classes): boolean {

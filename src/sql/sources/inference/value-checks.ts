@@ -2,8 +2,10 @@ import { containsKind, isScalar, TIMESTAMP, VARCHAR, type DataType } from '../..
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../../conversions/conversion.ts'
 import { LOSSES } from '../../conversions/losses.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { castOperand, hasCastOperand } from '../../conversions/time-casts.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
+import { nestedColumns, type Leaf } from './nested-types.ts'
 import { typeFamily } from './type-families.ts'
 
 /**
@@ -54,9 +56,43 @@ export function parsed(
 ): string {
   const { type, format } = check
   if (!isScalar(type)) return parsedNested(type, raw)
-  const cast = `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${sqlName(type)})`
+  const operand =
+    format === undefined ? castOperand(plainText(check, raw), VARCHAR, type) : parsedBy(format, raw, type)
+  const cast = `TRY_CAST(${operand} AS ${sqlName(type)})`
   if (type.kind !== 'decimal' || !check.isDeclared) return cast
   return `(CASE WHEN ${isTiny(check, raw)} THEN 0::${sqlName(type)} ELSE ${cast} END)`
+}
+
+function parsedBy(format: string, raw: string, to: DataType): string {
+  const time = (text: string): string => `try_strptime(${text}, ${literal(format)})`
+  if (!format.includes('%n')) return time(raw)
+  // With a zone, the function itself rounds to microseconds.
+  if (/%z/i.test(format)) return time(String.raw`regexp_replace(${raw}, '(59\.999999)\d+', '\1')`)
+  return castOperand(time(raw), { ...TIMESTAMP, unit: 'ns' }, to)
+}
+
+/** A nested value whose texts at the paths of these leaves are ready for a cast to the leaves' types. */
+export function withCastOperands(
+  value: string,
+  leaves: readonly Pick<Leaf, 'path' | 'type'>[],
+  depth = 0,
+): string {
+  const own = leaves.find(({ path }) => path.length === depth)
+  if (own !== undefined) return castOperand(value, VARCHAR, own.type)
+  const times = leaves.filter(({ type }) => hasCastOperand(type))
+  const item = `${ELEMENT}${depth}`
+  const steps = Map.groupBy(times, ({ path }) => path[depth]!)
+  const below = (part: string): string => withCastOperands(part, times, depth + 1)
+  if (steps.size === 0) return value
+  if (steps.has('[]')) return `list_transform(${value}, lambda ${item}: ${below(item)})`
+  if (steps.has('{}'))
+    return `map(map_keys(${value}), list_transform(map_values(${value}), lambda ${item}: ${below(item)}))`
+  const fields = Array.from(
+    steps,
+    ([step, inner]) =>
+      `${identifier(step.slice(1))} := ${withCastOperands(field(value, step), inner, depth + 1)}`,
+  )
+  return `CASE WHEN ${value} IS NOT NULL THEN struct_update(${value}, ${fields.join(', ')}) END`
 }
 
 /** The condition that the text of a decimal rounds to 0, which DuckDB may get wrong. */
@@ -72,9 +108,13 @@ function parsedNested(type: DataType, raw: string): string {
     containsKind(type, 'decimal') && !containsKind(type, 'json')
       ? String.raw`regexp_replace(${raw}, '"((?:[^"\\]|\\.)*)"|(-?\d[-+.\deE]*)', '"\1\2"', 'g')`
       : raw
+  const { leaves, mapped } = nestedColumns([{ name: '', type }])
+  const withTexts = sqlName(mapped(leaf => (hasCastOperand(leaf.type) ? VARCHAR : leaf.type))[0]!.type)
+  const hasTimes = leaves.some(leaf => hasCastOperand(leaf.type))
   // TRY_CAST would turn only the faulty element into NULL.
-  const fromJson = `CASE WHEN ${needsJson} AND json_valid(${raw}) THEN TRY(${json}::JSON::${sqlName(type)}) END`
-  return `coalesce(${fromJson}, TRY(${raw}::${sqlName(type)}))`
+  const tried = (value: string): string =>
+    `TRY((${hasTimes ? withCastOperands(`${value}::${withTexts}`, leaves) : value})::${sqlName(type)})`
+  return `coalesce(CASE WHEN ${needsJson} AND json_valid(${raw}) THEN ${tried(`${json}::JSON`)} END, ${tried(raw)})`
 }
 
 /**

@@ -9,8 +9,8 @@ const ZONE = String.raw`(?:Z|[+-]\d\d(?::?\d\d)?)`
 const MIDNIGHT = String.raw`.{11}[0:.]+(?:Z|[+-][0:]+)`
 
 /**
- * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader drops
- * the zone.
+ * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader does
+ * so only if all have the same spelling.
  * @returns those whose sample has only midnights in UTC, as which JSON holds the `Date` of a DATE
  */
 export async function inferInstants(

@@ -3,7 +3,7 @@ import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { constantNames } from '../files/file-constants.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
-import { DeclaredColumns } from '../inference/declared-columns.ts'
+import { DeclaredColumns, timeChecks } from '../inference/declared-columns.ts'
 import type { TextSample } from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns } from '../inference/nested-types.ts'
@@ -63,6 +63,22 @@ export async function jsonSchema(
     if (!(error instanceof DuckError)) throw error
     // The sample ends within a long array, or has a malformed record, which a task will report. Tasks check all values.
     return await verify({ path, isComplete: false, rows: `(${noRows(asText)})` }, [])
+  }
+}
+
+/** The columns of the option `columns`. DuckDB converts all but their dates and times. */
+export function uncheckedColumns(columns: TypedColumn[], { options }: InspectionContext): JsonColumns {
+  const { leaves } = nestedColumns(columns)
+  return {
+    columns,
+    checks: timeChecks(leaves, options),
+    warnings: [],
+    readFor: checks =>
+      columns.map(column => {
+        const checked = new Set(checks.filter(check => check.column === column.name).map(nameOf))
+        if (checked.size === 0) return column
+        return nestedColumns([column]).mapped(leaf => (checked.has(nameOf(leaf)) ? VARCHAR : leaf.type))[0]!
+      }),
   }
 }
 

@@ -1,6 +1,16 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
-import { containsType, isDateOrTimestamp, type TypedColumn } from '../../../rows/types/data-type.ts'
+import {
+  containsType,
+  INTEGER,
+  isDateOrTimestamp,
+  JSON_TEXT,
+  TIMESTAMP,
+  transformType,
+  type DataType,
+  type TypedColumn,
+} from '../../../rows/types/data-type.ts'
+import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { unknownKey } from './json-keys.ts'
 import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -8,7 +18,7 @@ import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-te
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { jsonColumns } from './json-columns.ts'
 import { hasPlainDates } from './json-dates.ts'
-import { jsonSchema } from './json-schema.ts'
+import { jsonSchema, uncheckedColumns } from './json-schema.ts'
 import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import {
   blockSplits,
@@ -39,7 +49,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
   if (filled.length === 0) return undefined
-  // Both `columns` and `schema` name the keys to read, but DuckDB converts those of `columns` unchecked.
+  // Both `columns` and `schema` name the keys to read, but of `columns` only dates and times are checked.
   const isUnchecked = options.passed.has('columns')
   const isNamed = isUnchecked || options.declared !== undefined
   const sampled = isUnchecked
@@ -77,7 +87,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   const isSure = isNamed || sample.isComplete
   const verify = isNamed ? jsonSchema : jsonColumns
   const { columns, readFor, checks, warnings } = isUnchecked
-    ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
+    ? uncheckedColumns(detected.columns, context)
     : await verify(detected.columns, sample, context)
   const readingsOf = (wanted: TypedCheck[], texts: readonly FileValue[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
@@ -153,7 +163,8 @@ async function detect(
   const digest = (given: string[]): string =>
     `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
   for (;;) {
-    const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    const described = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    const columns = passed.has('columns') ? described : described.map(asUndecided)
     checkColumnCount(
       files[0]!.path,
       columns.length,
@@ -172,6 +183,18 @@ async function detect(
     if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
     detecting.push(`${next} = 'iso'`)
   }
+}
+
+/**
+ * DuckDB detects INTEGER only where all values are null, and those may be anything in later records. Whether times are
+ * instants is for `inferInstants` to say, which also knows those that have a zone only in some records.
+ */
+function asUndecided({ name, type }: TypedColumn): TypedColumn {
+  const undecided = (part: DataType): DataType => {
+    if (part.kind === 'timestamptz') return TIMESTAMP
+    return part.kind === 'null' || isSameType(part, INTEGER) ? JSON_TEXT : part
+  }
+  return { name, type: transformType(type, undecided) }
 }
 
 function recordsOf(paths: string[], { options: { passed } }: InspectionContext): string {

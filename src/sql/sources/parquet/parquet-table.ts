@@ -16,7 +16,7 @@ import {
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import { asDates, withZones } from '../../duckdb/instants.ts'
-import { LostNanoseconds } from './lost-nanoseconds.ts'
+import { LostNanoseconds, withoutZonedNanoseconds } from './lost-nanoseconds.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
@@ -56,7 +56,9 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
         database.describe(`FROM ${reader('parquet', [sample], options)}`),
       )
       const instants = footer.instants()
-      const columns = described.map(each => (instants.includes(each.name) ? asDates(each) : each))
+      const columns = described
+        .map(withoutZonedNanoseconds)
+        .map(each => (instants.includes(each.name) ? asDates(each) : each))
       kinds.set(
         key,
         (kind = {

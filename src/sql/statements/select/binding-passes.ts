@@ -13,6 +13,7 @@ import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
 import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
+import { restoreDialect } from '../../parser/restored-dialect.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
 import { fenceGrowingConditions } from '../../planner/pushed-conditions.ts'
@@ -40,6 +41,7 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 /** These run before the tree is first bound, which may fail without them. */
 export const BEFORE_BINDING: readonly BindingPass[] = [
   ({ tree, schemas }) => checkLateralAliases(tree, [...schemas.values()].flat()),
+  async ({ tree, binder }) => void (await restoreDialect(tree, binder)),
   pinClocks,
   useTwinsInTry,
   // It asks DuckDB for types, so all else must bind by now.

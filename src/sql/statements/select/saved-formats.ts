@@ -22,6 +22,7 @@ import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
+import { castOperand } from '../../conversions/time-casts.ts'
 import { atUtc, dayOf, withNestedZones } from '../../duckdb/instants.ts'
 import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
 import {
@@ -136,7 +137,7 @@ function castTo(wanted: DataType, { name, type }: TypedColumn): string {
   if (isSameType(wanted, type)) return identifier(name)
   return type.kind === 'timestamptz' && wanted.kind === 'date'
     ? dayOf(identifier(name))
-    : `${identifier(name)}::${sqlName(wanted)}`
+    : `${castOperand(identifier(name), type, wanted)}::${sqlName(wanted)}`
 }
 
 function findColumn(all: readonly TypedColumn[], name: string): TypedColumn {
