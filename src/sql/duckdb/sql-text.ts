@@ -1,5 +1,5 @@
 import type { Scan } from '../../rdd/plan/fragment.ts'
-import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { castName, sqlName } from '../../rows/types/duckdb-types.ts'
 
 /** SQL quoting. Every name or string from a user or a file enters a query through these functions. */
@@ -43,7 +43,9 @@ export function noRows(columns: readonly TypedColumn[]): string {
 
 /** A call of DuckDB's reader function over local files. */
 export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
-  return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
+  // DuckDB refuses a repeated option, so a later one replaces an earlier one.
+  const byName = new Map(['hive_partitioning = false', ...options].map(each => [/\w+/.exec(each)?.[0], each]))
+  return `read_${format}(${[literalList(paths), ...byName.values()].join(', ')})`
 }
 
 /** The option of a reader that names columns and types. */

@@ -107,7 +107,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
 }
 
 async function configure(
-  { database, fragment, spillBytes }: FragmentTask,
+  { database, spillBytes }: FragmentTask,
   { way, bytes, threads }: Attempt,
   isTight: boolean,
 ): Promise<void> {

@@ -39,6 +39,8 @@ export class ResultStrings {
 function leafVectors(api: Api, vector: Bindings.Vector, type: DeclaredType): Bindings.Vector[] {
   const ofFields = (struct: Bindings.Vector, types: DeclaredType[]): Bindings.Vector[] =>
     types.flatMap((each, at) => leafVectors(api, api.struct_vector_get_child(struct, at), each))
+  // The strings are stored through a vector's first entry, which an empty list lacks.
+  if (type.kind === 'list' || type.kind === 'map') api.list_vector_set_size(vector, 1)
   if (type.kind === 'list') return leafVectors(api, api.list_vector_get_child(vector), type.item)
   if (type.kind === 'map') return ofFields(api.list_vector_get_child(vector), [type.key, type.value])
   if (type.kind !== 'struct') return [vector]

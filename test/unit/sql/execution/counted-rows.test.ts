@@ -62,7 +62,7 @@ test('a profile shows only the scans of the query', async () => {
 test('the estimate of a join does not depend on the readers and conditions of its input', async () => {
   await using database = await Database.open({})
   const path = database.newPath()
-  await database.run(`COPY (select range as id from range(100)) TO '${path}' (format parquet)`)
+  await database.run(`COPY (select range as id from range(500)) TO '${path}' (format parquet)`)
   const plain: Branch = { select: options => `FROM ${reader('parquet', [path], options)}`, isPlain: true }
   const estimateOf = async (branches: Branch[], conditions: string[]): Promise<string | undefined> => {
     const input = { columns: [{ name: 'id', type: BIGINT }], rows: 70_000 }

@@ -266,6 +266,7 @@ test('a statement fails with what its function threw, also in COPY and after the
     )
   }
   await using database = await open({ f })
+  await database.run(`SET streaming_buffer_size = '1MB'`)
   const chunks = database.chunks(sql, chunk => [chunk.rowCount])
   await chunks.next()
   await expect(Array.fromAsync(chunks)).rejects.toBe(thrown)
