@@ -12,7 +12,7 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { isUtcMidnight } from '../duckdb/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
-import { hasNanoseconds, OFFSET, WORD_AFTER_TIME } from './time-casts.ts'
+import { hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'
 
 /**
  * What DuckDB's casts lose without an error, how to check a value for it, and what each way of converting does about it.
@@ -180,10 +180,10 @@ export const LOSSES = {
     reasons: { comparison: 'loses its offset: give the time in UTC' },
   },
   /** '… 10:00:00 PM' → 10:00:00. The other ways fail in `castOperand`. */
-  wordAfterTime: {
+  endingOfTime: {
     applies: fromText(to => to.kind === 'timestamp'),
-    occurs: ({ value }) => matches(value, WORD_AFTER_TIME),
-    pattern: WORD_AFTER_TIME,
+    occurs: ({ value }) => matches(value, IGNORED_ENDING),
+    pattern: IGNORED_ENDING,
     ways: { comparison: 'refuse' },
     reasons: {
       comparison: 'loses what follows its time: omit that, or cast the text to TIMESTAMPTZ for an instant',

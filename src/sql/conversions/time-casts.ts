@@ -9,8 +9,12 @@ import { literal } from '../duckdb/sql-text.ts'
 
 /** An offset from UTC other than zero. */
 export const OFFSET = /:\d\d(?:\.\d*)?\s*[+-][0:]*[1-9]/
-/** A word after a time, such as `Asia/Tokyo` or `PM`, but not `UTC`. */
-export const WORD_AFTER_TIME = /:[\d.]+\s+(?:[^\sUu]|[Uu][^Tt]|[Uu][Tt][Cc]\S)/
+/** A time without seconds that has a zone. Shoal has never taken it for a time. */
+export const ZONE_AFTER_MINUTES = /\d[ T]\d\d?:\d\d?[^:\d]/
+/** Such a time, or one that a word follows, like `Asia/Tokyo` or `PM`, but not `UTC`. */
+export const IGNORED_ENDING = new RegExp(
+  String.raw`${ZONE_AFTER_MINUTES.source}|:[\d.]+\s+(?:[^\sUu]|[Uu][^Tt]|[Uu][Tt][Cc]\S)`,
+)
 /** Captures a day that anything but `(BC)` follows. */
 const DAY_AND_MORE = String.raw`^(\s*\d+[-/]\d\d?[-/]\d\d?)(?:[^\d\s]|\s+[^(\s]).*`
 /** Captures the last second or millisecond of a day, without the digits that would round it up. */
@@ -51,7 +55,7 @@ function textOperand(text: string, to: DataType): string {
   if (to.kind !== 'timestamp') return text
   // The cast refuses further words.
   const cases = [
-    `WHEN ${text} LIKE '%:% %' AND ${has(WORD_AFTER_TIME)} THEN ${text} || ' (unexpected ending)'`,
+    `WHEN (${text} LIKE '%:% %' OR ${text} NOT LIKE '%:%:%') AND ${has(IGNORED_ENDING)} THEN ${text} || ' (unexpected ending)'`,
   ]
   if (to.unit === 'ns') {
     const inUtc = `make_timestamp_ns(epoch_ns(TRY_CAST(${text} AS TIMESTAMPTZ_NS)))`

@@ -2,7 +2,7 @@ import { containsKind, isScalar, TIMESTAMP, VARCHAR, type DataType } from '../..
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../../conversions/conversion.ts'
 import { LOSSES } from '../../conversions/losses.ts'
-import { castOperand, hasCastOperand } from '../../conversions/time-casts.ts'
+import { castOperand, hasCastOperand, ZONE_AFTER_MINUTES } from '../../conversions/time-casts.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { nestedColumns, type Leaf } from './nested-types.ts'
@@ -291,6 +291,7 @@ function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: s
     case 'timestamptz':
       return [
         [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
+        [`${text} NOT LIKE '_____________:__:%' AND regexp_matches(${text}, ${literal(ZONE_AFTER_MINUTES.source)})`, CHANGED],
         [`${length} <= 26`, 'NULL'],
         nanoseconds,
       ]

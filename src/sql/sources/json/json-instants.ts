@@ -2,7 +2,7 @@ import { TIMESTAMP, TIMESTAMPTZ } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
-import { matches } from '../inference/value-checks.ts'
+import { matches, parsed } from '../inference/value-checks.ts'
 
 const TIME = String.raw`[1-9]\d{3}-\d\d-\d\d[ T]\d\d:\d\d(?::\d\d(?:\.\d+)?)?`
 const ZONE = String.raw`(?:Z|[+-]\d\d(?::?\d\d)?)`
@@ -18,7 +18,7 @@ export async function inferInstants(
   database: Database,
 ): Promise<InferredColumn[]> {
   const classify = (_: InferredColumn, text: string): string =>
-    `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR TRY_CAST(${text} AS TIMESTAMP) IS NULL THEN 'text' ` +
+    `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR ${parsed({ type: TIMESTAMP }, text)} IS NULL THEN 'text' ` +
     `WHEN ${matches(text, TIME)} THEN 'local' WHEN ${matches(text, MIDNIGHT)} THEN 'day' ELSE 'instant' END`
   const candidates = inferredColumns.filter(({ type }) => isSameType(type, TIMESTAMP) || type.kind === 'text')
   const days: InferredColumn[] = []

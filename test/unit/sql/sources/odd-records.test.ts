@@ -42,7 +42,10 @@ describe('the depth of JSON', () => {
   })
 
   test('makes a value JSON where it is too great for a type', async () => {
-    expect(await query({ '/t': nested(1_000) }, `select len(a) as n from '/t'`)).toEqual([{ n: 1 }])
+    expect(await query({ '/t': nested(128) }, `select len(a) as n from '/t'`)).toEqual([{ n: 1 }])
+    const deeper = { '/t': nested(200) }
+    await expect(query(deeper, `from '/t'`)).rejects.toThrow(/^\/t: .* depth of 128/)
+    expect(await createLocal({ files: deeper }).jsonLines('/t').count()).toBe(1)
   })
 
   test('makes a line malformed for jsonLines() where it overflows the stack', async () => {
