@@ -39,6 +39,7 @@ const INTERRUPT_EVERY_MS = 20
 /** The settings that Shoal changes per use. All others are locked. */
 const UNLOCKED_SETTINGS = [
   'threads',
+  'async_threads',
   'memory_limit',
   'max_temp_directory_size',
   'TimeZone',
@@ -398,7 +399,7 @@ async function lockedInstance(
   const duckdb = await library.DuckDBInstance.create(':memory:', {
     ...DIALECT_SETTINGS,
     threads: '1',
-    // Each instance would start eight threads, to read ahead in remote files.
+    // Each instance would start eight threads for its reads, and wait for one of them at each row group.
     async_threads: '0',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
@@ -412,7 +413,10 @@ async function lockedInstance(
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  const settings = new Map([['disabled_optimizers', optimizersOf([])]])
+  const settings = new Map([
+    ['disabled_optimizers', optimizersOf([])],
+    ['async_threads', '0'],
+  ])
   const residentBytes = process.memoryUsage.rss()
   return { duckdb, directory, settings, residentBytes, signatures: signaturesOf(functions) }
 }

@@ -9,8 +9,8 @@
  *     ELSE false END
  *
  * s(y) is the subquery's result. EXISTS can be co-partitioned, but alone it would break three-valued logic: NOT IN is
- * never true if s contains a NULL. The scalar subquery runs once, and reports whether s is empty or has a NULL. For row
- * values, DuckDB treats a NULL in any field as a NULL value.
+ * never true if s contains a NULL. The scalar subquery runs once, and reports whether s is empty or has a NULL.
+ * Row values are left alone: `(1, NULL)` may equal `(1, 2)`, which is in another partition, but not `(3, 2)`.
  */
 import { isScalar, type DataType } from '../../../rows/types/data-type.ts'
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
@@ -64,23 +64,19 @@ async function asExists(
   scope: Scope,
   { binder, catalog, functions }: SelectRuleContext,
 ): Promise<Expression | undefined> {
-  const columns = await binder.describe(subquery.node)
-  const operands = fieldsOf(child!)
-  if (operands.length !== columns.length || functions.aggregatesIn(operands).length > 0) return undefined
-  for (const [at, operand] of operands.entries()) {
-    const term = termOf(operand, scope)
-    const type = term && (await comparedType(await typeOf(term, binder), columns[at]!.type, binder))
-    if (type === undefined || isNested(type)) return undefined
-  }
-  const inner = operands.map(() => catalog.freshName('y'))
-  const outer = operands.map((_, at) => `x${at}`)
-  const from = `FROM result ${catalog.freshName('s')}(${inner.join(', ')})`
-  const anyNull = (names: readonly string[]): string => names.map(name => `${name} IS NULL`).join(' OR ')
+  const [column, other] = await binder.describe(subquery.node)
+  const [operand] = fieldsOf(child!)
+  if (other !== undefined || operand !== child || functions.aggregatesIn(operand).length > 0) return undefined
+  const term = termOf(operand, scope)
+  const type = term && (await comparedType(await typeOf(term, binder), column!.type, binder))
+  if (type === undefined || isNested(type)) return undefined
+  const y = catalog.freshName('y')
+  const from = `FROM result ${catalog.freshName('s')}(${y})`
   return await expressionOf(
     binder,
-    `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${inner.map((name, at) => `${name} = ${outer[at]}`).join(' AND ')}) THEN true
-      WHEN (SELECT max(CASE WHEN ${anyNull(inner)} THEN 2 ELSE 1 END) ${from}) + (${anyNull(outer)})::INTEGER > 1 THEN NULL
+    `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${y} = x) THEN true
+      WHEN (SELECT max(CASE WHEN ${y} IS NULL THEN 2 ELSE 1 END) ${from}) + (x IS NULL)::INTEGER > 1 THEN NULL
       ELSE false END`,
-    { result: subquery.node, ...Object.fromEntries(operands.map((operand, at) => [outer[at]!, operand])) },
+    { result: subquery.node, x: operand },
   )
 }

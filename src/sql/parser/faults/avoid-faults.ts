@@ -6,7 +6,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { FAULTS, faultsWith, type Fault, type FaultName } from '../../duckdb/version/faults.ts'
 import { Binder } from '../binder.ts'
 import { ifDistributable } from '../not-distributable.ts'
-import { tokensOf, type Token } from '../tokens.ts'
+import { isWord, tokensOf, type Token } from '../tokens.ts'
 import type { Query } from '../tree.ts'
 import { DETECTORS } from './detectors.ts'
 import { rewriteFaults } from './rewrite-faults.ts'
@@ -21,7 +21,7 @@ interface SafeQuery {
 }
 
 /** All tasks of a step have the same query. The size is counted in characters. */
-const known = new LRUCache<string, SafeQuery>({
+const known = new LRUCache<string, SafeQuery & { isRecursive: boolean }>({
   maxSize: 2_000_000,
   sizeCalculation: (_, key) => 200 + key.length,
 })
@@ -32,14 +32,20 @@ const known = new LRUCache<string, SafeQuery>({
  * @returns the query to run
  */
 export async function avoidFaults(sql: string, database: Database): Promise<string> {
-  const safe = known.get(sql) ?? (await safeQueryOf(sql, new Binder(database)))
-  known.set(sql, safe)
+  let safe = known.get(sql)
+  if (safe === undefined) {
+    const tokens = tokensOf(sql)
+    const isRecursive = tokens.some(token => isWord(token, 'recursive'))
+    safe = { ...(await safeQueryOf(sql, tokens, new Binder(database))), isRecursive }
+    known.set(sql, safe)
+  }
   await database.avoid(safe.faults)
+  // A recursive CTE never runs the reads of Parquet that it has queued, so without such a thread it would wait forever.
+  await database.set('async_threads', safe.isRecursive ? '1' : '0')
   return safe.sql
 }
 
-async function safeQueryOf(sql: string, binder: Binder): Promise<SafeQuery> {
-  const all = tokensOf(sql)
+async function safeQueryOf(sql: string, all: readonly Token[], binder: Binder): Promise<SafeQuery> {
   const present = formsOf(all)
   const isSuspected = (name: FaultName): boolean => {
     const { tokens }: Fault = FAULTS[name]
