@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { decodeTemporal, encodeTemporal, isTemporal } from './temporal.ts'
 
 /**
  * What a task threw, as JSON text of a bounded length. Other than JSON's own primitives, each value is a pair of a tag and
@@ -59,6 +60,7 @@ class Encoder {
 
   #object(value: object): unknown {
     if (types.isDate(value)) return ['date', String(value.getTime())]
+    if (isTemporal(value)) return ['temporal', encodeTemporal(value)]
     if (value instanceof Error || types.isNativeError(value)) return ['error', this.#errorFields(value)]
     if (Array.isArray(value)) return ['array', this.#items(value)]
     // An instance, such as the client that pg attaches to errors, may be huge and hold passwords.
@@ -124,6 +126,7 @@ function decoded(value: unknown): unknown {
   const [tag, content]: unknown[] = value
   if (tag === 'number') return Number(content)
   if (tag === 'date') return new Date(Number(content))
+  if (tag === 'temporal') return decodeTemporal(String(content))
   if (tag === 'bigint') return /^-?\d+$/.test(String(content)) ? BigInt(String(content)) : content
   if (!Array.isArray(content)) return undefined
   if (tag === 'array') return content.map(decoded)

@@ -5,6 +5,7 @@
  */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'
+import { inspectTemporalValues } from '../base/temporal.ts'
 import { adminCommands } from './commands/admin.ts'
 import { chaosCommand } from './commands/chaos.ts'
 import { fsCommand } from './commands/fs.ts'
@@ -43,6 +44,7 @@ Example:
 export async function main(argv: readonly string[]): Promise<void> {
   quietOnBrokenPipe()
   quietOnExperiments()
+  inspectTemporalValues()
   let settings: Partial<Settings> = {}
   let isJob = false
   let lingerMs = LINGER_MS

@@ -155,6 +155,13 @@ function indexOfGlobal(global: object): GlobalIndex {
     }
     add(index, value, { kind: 'global', path: [name] })
     addMembers(index, value, path => ({ kind: 'global', path: [name, ...path] }))
+    // Its classes and `Now` are used like globals, as in `const { compare } = Temporal.PlainDate`.
+    for (const key of name === 'Temporal' ? Object.getOwnPropertyNames(value) : []) {
+      const member = ownValue(value, key, false)
+      if (!isObject(member)) continue
+      add(index, member, { kind: 'global', path: [name, key] })
+      addMembers(index, member, path => ({ kind: 'global', path: [name, key, ...path] }))
+    }
   }
   // As in `process.env.HOME`: the executing peer's environment, never a copy of this one with its secrets.
   if (global === globalThis) add(index, process.env, { kind: 'global', path: ['process', 'env'] })

@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { isTemporal, TEMPORAL_TYPES, temporalType, type TemporalType } from '../base/temporal.ts'
 import type { Primitive } from './closure-graph.ts'
 import { isObject } from './value-shape.ts'
 
@@ -81,7 +82,19 @@ export const rebuildable: ReadonlyMap<string, Rebuild> = new Map<string, Rebuild
   intl('PluralRules', Intl.PluralRules),
   intl('RelativeTimeFormat', Intl.RelativeTimeFormat),
   intl('Segmenter', Intl.Segmenter),
+  ...TEMPORAL_TYPES.map(temporal),
 ])
+
+function temporal(type: TemporalType): [string, Rebuild] {
+  return [
+    `Temporal.${type.name}`,
+    {
+      matches: value => isTemporal(value) && temporalType(value) === type,
+      describe: value => (isTemporal(value) ? [type.print(value)] : []),
+      build: ([text]) => type.parse(String(text)),
+    },
+  ]
+}
 
 interface IntlFormat {
   resolvedOptions(): object

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util'
+import { isTemporal } from '../base/temporal.ts'
 import { withoutCounters } from './coverage-counters.ts'
 
 /** Inspects values without running user code, through descriptors and brand checks instead of property reads. */
@@ -38,13 +39,13 @@ export function isEnginePrototype(proto: object): boolean {
   )
 }
 
-/** Whether a value is flat: bytes, a date, or a plain object or array of primitives. */
+/** Whether a value is flat: bytes, a date, a `Temporal` value, or a plain object or array of primitives. */
 export function isRow(value: object): boolean {
   if (typeof value === 'function' || types.isProxy(value)) return false
   if (Array.isArray(value)) return !value.some(isObject)
   if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value) || types.isDate(value)) return true
   const proto: unknown = Object.getPrototypeOf(value)
-  if (proto !== Object.prototype && proto !== null) return false
+  if (proto !== Object.prototype && proto !== null) return isTemporal(value)
   return !Object.values(Object.getOwnPropertyDescriptors(value)).some(({ value }) => isObject(value))
 }
 

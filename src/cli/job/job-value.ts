@@ -1,3 +1,4 @@
+import { isTemporal } from '../../base/temporal.ts'
 import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
 import { printData, printJson, shown } from '../terminal/terminal.ts'
@@ -26,7 +27,7 @@ function plain(value: unknown): unknown {
   if (value instanceof Map) return [...value].map(plain)
   if (value instanceof Set) return [...value].map(plain)
   if (Array.isArray(value)) return value.map(plain)
-  if (value === null || typeof value !== 'object' || value instanceof Date) return value
+  if (value === null || typeof value !== 'object' || value instanceof Date || isTemporal(value)) return value
   if (ArrayBuffer.isView(value))
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64')
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, plain(each)]))

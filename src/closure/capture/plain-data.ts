@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { isTemporal } from '../../base/temporal.ts'
 import {
   isNativeText,
   isObject,
@@ -9,7 +10,7 @@ import {
 } from '../value-shape.ts'
 
 /**
- * Whether structured cloning preserves a value: primitives, arrays, plain objects, maps, sets, dates and bytes, without
+ * Whether a value consists of primitives, arrays, plain objects, maps, sets, dates, `Temporal` values and bytes, without
  * user classes or functions. Runs no user code and triggers no proxy traps.
  * @param onPattern Called for each regular expression in the value.
  */
@@ -62,7 +63,8 @@ function hasUsualShape(value: object): boolean {
     return name === viewName(value) || (Buffer.isBuffer(value) && proto === Buffer.prototype)
   }
   if (types.isArrayBuffer(value)) return name === 'ArrayBuffer'
-  return name === 'Object' && !isExotic(value)
+  if (name === 'Object') return !isExotic(value)
+  return name !== '' && isTemporal(value)
 }
 
 /** Whether an object looks plain but has internal slots. */

@@ -61,7 +61,7 @@ export function polyfillModules(): OwnModule[] {
   })
 }
 
-/** The package that has defined a global, such as `Temporal`. */
+/** The package that has defined a global. */
 export function makerOfGlobal(name: string): PackageReference | undefined {
   // Test runners define theirs, and cannot load on a worker.
   if (isStandardGlobal(name) || TEST_GLOBALS.test(name)) return undefined

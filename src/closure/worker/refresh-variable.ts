@@ -1,4 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util'
+import { encodeTemporal, isTemporal } from '../../base/temporal.ts'
 import { isObject } from '../value-shape.ts'
 import { FIELD_SEPARATOR } from '../worker-modules.ts'
 
@@ -15,7 +16,7 @@ export function refreshVariable(
 ): boolean {
   if (!Object.hasOwn(variables, name)) return refreshField(variables, name, copy)
   const own: unknown = Reflect.get(variables, name)
-  if (isDeepStrictEqual(own, copy)) return false
+  if (isEqual(own, copy)) return false
   if (!isConstant || !isObject(own) || !isObject(copy) || !isRefillable(own, copy)) {
     Reflect.set(variables, name, copy)
     return true
@@ -30,7 +31,7 @@ export function refreshVariable(
   for (const key of Reflect.ownKeys(own)) if (!Object.hasOwn(copy, key)) Reflect.deleteProperty(own, key)
   for (const key of Reflect.ownKeys(copy)) {
     const [old, wanted] = [own, copy].map(holder => Object.getOwnPropertyDescriptor(holder, key))
-    if (!isDeepStrictEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
+    if (!isEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
   }
   return true
 }
@@ -45,10 +46,33 @@ function refreshField(variables: object, name: string, copy: unknown): boolean {
     variables,
   )
   const own = Object.getOwnPropertyDescriptor(holder, key)
-  if (own !== undefined && isDeepStrictEqual(own.value, copy)) return false
+  if (own !== undefined && isEqual(own.value, copy)) return false
   // An assignment would call an inherited setter.
   const enumerable = own?.enumerable ?? true
   return Reflect.defineProperty(holder, key, { value: copy, enumerable, writable: true, configurable: true })
+}
+
+/** To Node, all `Temporal` values of a type are equal. */
+function isEqual(own: unknown, copy: unknown): boolean {
+  return isDeepStrictEqual(own, copy) && isDeepStrictEqual(temporalContent(own), temporalContent(copy))
+}
+
+/** Each place that holds a `Temporal` value, with its content. */
+function temporalContent(root: unknown): unknown[] {
+  const found: unknown[] = []
+  // The loop also visits what it adds.
+  const holders = new Set<object>([[root]])
+  let number = 0
+  for (const holder of holders) {
+    number++
+    const content = types.isMap(holder) ? [...holder].flat() : types.isSet(holder) ? [...holder] : holder
+    for (const key of ArrayBuffer.isView(content) ? [] : Reflect.ownKeys(content)) {
+      const value: unknown = Object.getOwnPropertyDescriptor(content, key)?.value
+      if (isTemporal(value)) found.push(number, key, encodeTemporal(value))
+      else if (typeof value === 'object' && value !== null) holders.add(value)
+    }
+  }
+  return found
 }
 
 function isRefillable(own: object, copy: object): boolean {

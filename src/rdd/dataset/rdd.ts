@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import type { TemporalValue } from '../../base/temporal.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { ColumnTypes } from '../../rows/types/declared-types.ts'
@@ -1453,12 +1454,12 @@ export class RDD<T> implements AsyncIterable<T> {
     options?: ActionOptions,
   ): Promise<[bounds: number[], counts: number[]]>
   /**
-   * Counts strings or dates in buckets, by the same rules as numbers. Action; does not shuffle.
+   * Counts strings, dates or `Temporal` values in buckets, by the same rules as numbers. Action; does not shuffle.
    * @param buckets Ascending bounds, or 1 for a single bucket from the minimum to the maximum.
    * @example
    * await mesh.parallelize(['apple', 'fig', 'pear']).histogram(['a', 'm', 'z']) // → [ [ 'a', 'm', 'z' ], [ 2, 1 ] ]
    */
-  histogram<B extends string | Date>(
+  histogram<B extends string | Date | TemporalValue>(
     this: RDD<B | null | undefined>,
     buckets: 1 | readonly Widen<B>[],
     options?: ActionOptions,
@@ -1646,7 +1647,7 @@ export class RDD<T> implements AsyncIterable<T> {
 
   /**
    * Saves the elements in Shoal's own serialization, which `objectFile` reads. It preserves every value that can be
-   * collected, including Date, Map, Set, bigint and typed arrays. The directory is written as by
+   * collected, including Date, Temporal, Map, Set, bigint and typed arrays. The directory is written as by
    * {@link RDD.saveAsTextFile}. Action; does not shuffle.
    * @example
    * await mesh.parallelize([new Set([1n])]).saveAsObjectFile('/out/sets')

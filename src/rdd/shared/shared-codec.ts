@@ -41,7 +41,7 @@ export function encodeShared(
   let hasState = false
   // A global or sticky pattern remembers where it has matched.
   const isData = isPlainData(value, pattern => (hasState ||= pattern.global || pattern.sticky))
-  // The value may be too deep for V8's recursive serializer. The closure serializer is iterative.
+  // V8's serializer refuses `Temporal` values, and deep ones because it is recursive. The closure serializer takes both.
   const plain = isData ? orUndefined(() => v8.serialize(value)) : undefined
   const graph = plain === undefined ? graphOf(value, options) : undefined
   const bytes = plain ?? encodeClosure(graph!.closure)

@@ -1,4 +1,5 @@
 import { inspect, types } from 'node:util'
+import { describeTemporal, isTemporal } from '../../base/temporal.ts'
 import { truncate } from '../../base/printable.ts'
 
 /** Fields are left out beyond this length. */
@@ -51,6 +52,7 @@ export function abbreviate(element: unknown): string {
 function shown(value: unknown, depth: number, work: { visits: number }): Shown {
   work.visits++
   if (typeof value === 'string') return shownString(value)
+  if (isTemporal(value)) return { text: describeTemporal(value), rank: RANK.other }
   if (!hasFields(value)) {
     const text = inspect(value, { depth: 0, breakLength: Infinity, compact: true, maxArrayLength: 4 })
     return { text: truncate(text.split('\n', 1)[0]!, FIELD_CHARS_MAX), rank: RANK.other }

@@ -15,7 +15,8 @@ import { ShoalError } from '../../base/errors.ts'
  *       any               values of mixed types (tagged-format.ts)
  *
  * It preserves all that structured clone does (Date, Map, Set, BigInt, typed arrays, RegExp, Error, undefined, null, -0, NaN,
- * holes, cycles, lone surrogates, keys like `__proto__`). Instances of unregistered classes decode as plain objects. Two
+ * holes, cycles, lone surrogates, keys like `__proto__`), and `Temporal` values.
+ * Instances of unregistered classes decode as plain objects. Two
  * references to one object decode as two objects, unless they are on one cycle. Extra properties are preserved
  * (extra-properties.ts); symbol keys and error stacks are not.
  *
@@ -25,6 +26,8 @@ export const MAGIC = 0x5253
 export const VERSION = 2
 /** For batches with extra properties or null-prototype objects. */
 export const EXTENDED_VERSION = 3
+/** For batches with `Temporal` values. */
+export const TEMPORAL_VERSION = 4
 export const HEADER_BYTES = 16
 
 export const COLUMN = {

@@ -1,10 +1,10 @@
 import { types } from 'node:util'
+import { isTemporal } from '../../base/temporal.ts'
 import { hasCode } from '../../base/errors.ts'
 import {
   BATCH_ROWS_MAX,
   COLUMN,
   COLUMN_DEPTH_MAX,
-  EXTENDED_VERSION,
   HEADER_BYTES,
   LIST_VALUES_MAX,
   MAGIC,
@@ -30,7 +30,8 @@ import { writeTexts } from './text-pairs.ts'
 /** The thread uses one writer for every batch, because encoding is synchronous. */
 const writer = new ByteWriter(1 << 20)
 let scratch = new Float64Array(0)
-let isExtended = false
+/** The oldest that has all values of the current batch. */
+let version = VERSION
 /** Shorter columns are written value by value, which is cheaper than creating a typed array. */
 const FEW_NUMBERS = 16
 /** Fewer objects are not worth generated code. */
@@ -109,7 +110,7 @@ function isPlain(column: ColumnValues): column is readonly unknown[] {
 function begin(start: number, count: number): void {
   if (count > BATCH_ROWS_MAX) throw new RangeError(`${count} rows do not fit one batch`)
   writer.rewind(start)
-  isExtended = false
+  version = VERSION
   writer.uint16(MAGIC)
   writer.byte(VERSION)
   writer.byte(0)
@@ -123,7 +124,7 @@ function begin(start: number, count: number): void {
 function end(start: number): void {
   writer.pad(8)
   writer.uint32At(start + 4, writer.length - start)
-  if (isExtended) writer.byteAt(start + 2, EXTENDED_VERSION)
+  if (version !== VERSION) writer.byteAt(start + 2, version)
 }
 
 /** Returns false if the values do not fit a column. The caller must then discard the partial output. */
@@ -392,13 +393,13 @@ function writeClosed(values: readonly unknown[], count: number, depth: number): 
 function isClosed(value: unknown): boolean {
   if (typeof value !== 'object' || value === null)
     return typeof value !== 'function' && typeof value !== 'symbol'
-  return types.isDate(value) || ArrayBuffer.isView(value)
+  return types.isDate(value) || ArrayBuffer.isView(value) || isTemporal(value)
 }
 
 function writeAny(values: readonly unknown[], count: number, isExact = false): void {
   writer.byte(COLUMN.any)
   try {
-    if (writeTagged(writer, values, count, isExact).isExtended) isExtended = true
+    version = Math.max(version, writeTagged(writer, values, count, isExact).version)
   } catch (error) {
     if (hasCode(error, 'TOO_LARGE')) throw error
     throw refusedRow(count === values.length ? values : values.slice(0, count), error)

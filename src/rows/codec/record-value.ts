@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { serialize } from 'node:v8'
+import { isTemporal } from '../../base/temporal.ts'
 import { succeeds } from '../../base/fallbacks.ts'
 import { declaredId } from './declared-classes.ts'
 import { recordUndeclared } from './undeclared-classes.ts'
@@ -36,7 +37,8 @@ function isNative(value: object): boolean {
     types.isNativeError(value) ||
     types.isRegExp(value) ||
     types.isBoxedPrimitive(value) ||
-    types.isAnyArrayBuffer(value)
+    types.isAnyArrayBuffer(value) ||
+    isTemporal(value)
   )
 }
 

@@ -6,7 +6,7 @@ import {
   HEADER_BYTES,
   MAGIC,
   malformed,
-  EXTENDED_VERSION,
+  TEMPORAL_VERSION,
   VERSION,
 } from './batch-format.ts'
 import { buildTuples, readColumn, readTupleColumns } from './decode-column.ts'
@@ -89,8 +89,8 @@ export function* batchesOf(
     if (aligned.length - start < HEADER_BYTES) throw malformed('a batch without a whole header')
     if (view.getUint16(start, true) !== MAGIC) throw malformed('these are not rows')
     const version = view.getUint8(start + 2)
-    if (version !== VERSION && version !== EXTENDED_VERSION)
-      throw malformed(`version ${version}, this peer reads ${VERSION} and ${EXTENDED_VERSION}`)
+    if (version < VERSION || version > TEMPORAL_VERSION)
+      throw malformed(`version ${version}, this peer reads ${VERSION} to ${TEMPORAL_VERSION}`)
     const sizeBytes = view.getUint32(start + 4, true)
     const rows = view.getUint32(start + 8, true)
     if (sizeBytes < HEADER_BYTES || sizeBytes % 8 !== 0 || sizeBytes > aligned.length - start) {

@@ -1,3 +1,4 @@
+import { hashedKey, type TemporalValue } from '../../base/temporal.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
 /**
@@ -68,6 +69,8 @@ function hashContent(value: unknown, depth: number): number {
       )
     case KIND.object:
       return hashObject(seed, value as Record<string, unknown>, depth + 1)
+    case KIND.temporal:
+      return combine(seed, hashString(hashedKey(value as TemporalValue)))
     default:
       return hashSequence(seed, value as Iterable<unknown>, depth + 1)
   }

@@ -1,9 +1,10 @@
+import { isTemporal, type TemporalValue } from '../../base/temporal.ts'
 import { noNumber } from './number-of.ts'
 import { compareValues } from './ordering.ts'
 import { badValue } from './bad-value.ts'
 
 /** A bucket boundary. Numbers and bigints may be mixed; other types may not. */
-export type Bound = number | bigint | string | Date
+export type Bound = number | bigint | string | Date | TemporalValue
 
 /** The minimum and maximum, ignoring null and NaN. */
 export interface Extremes {
@@ -62,9 +63,13 @@ export function isNumber(value: unknown): value is number | bigint {
 }
 
 function checkKind(bound: Bound, value: unknown): void {
-  if (typeof bound === typeof value || (isNumber(bound) && isNumber(value))) return
+  if (typeName(bound) === typeName(value) || (isNumber(bound) && isNumber(value))) return
   if (isNumber(bound)) throw noNumber(value, 'histogram')
   throw badValue(
-    `histogram(): an element is of type ${typeof value} where others are of type ${typeof bound}`,
+    `histogram(): an element is of type ${typeName(value)} where others are of type ${typeName(bound)}`,
   )
+}
+
+function typeName(value: unknown): string {
+  return isTemporal(value) ? value[Symbol.toStringTag] : typeof value
 }

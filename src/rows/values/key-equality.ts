@@ -1,8 +1,9 @@
+import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
 /**
- * Compares keys by content: arrays, plain objects (in any key order), dates, typed arrays of one type, maps and sets
- * (in insertion order). `NaN` equals itself, `-0` is `0`, `1n` is `1`, `1` is not `"1"`.
+ * Compares keys by content: arrays, plain objects (in any key order), dates, `Temporal` values, typed arrays of one type,
+ * maps and sets (in insertion order). `NaN` equals itself, `-0` is `0`, `1n` is `1`, `1` is not `"1"`.
  */
 export function keyEquals(left: unknown, right: unknown): boolean {
   if (left === right) return true
@@ -31,6 +32,8 @@ function equalContent(left: unknown, right: unknown, depth: number): boolean {
       return equalArrays([...(left as Iterable<unknown>)], [...(right as Iterable<unknown>)], depth + 1)
     case KIND.object:
       return equalObjects(left as Record<string, unknown>, right as Record<string, unknown>, depth + 1)
+    case KIND.temporal:
+      return temporalKey(left as TemporalValue) === temporalKey(right as TemporalValue)
     default:
       return false
   }

@@ -1,10 +1,11 @@
+import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { checkKeyDepth, KIND, kindOf, sortedNames, viewBytes } from './value-kind.ts'
 
 /**
  * The default order, total over everything that can be a key, and 0 exactly where `keyEquals` holds:
  * booleans (false first) < numbers and bigints by value, NaN after all numbers < strings by UTF-16 unit < dates
- * (invalid last) < arrays, lexicographic < typed arrays < maps < sets < objects, by their sorted names then values
- * < null < undefined.
+ * (invalid last) < `Temporal` values, by type < arrays, lexicographic < typed arrays < maps < sets < objects, by their
+ * sorted names then values < null < undefined.
  */
 export function compareValues(left: unknown, right: unknown): number {
   if (typeof left === 'number' && typeof right === 'number') return compareNumbers(left, right)
@@ -48,6 +49,8 @@ function compareContent(left: unknown, right: unknown, depth: number): number {
       return compareArrays([...(left as Iterable<unknown>)], [...(right as Iterable<unknown>)], depth + 1)
     case KIND.object:
       return compareObjects(left as Record<string, unknown>, right as Record<string, unknown>, depth + 1)
+    case KIND.temporal:
+      return compareStrings(temporalKey(left as TemporalValue), temporalKey(right as TemporalValue))
     default:
       return 0
   }
@@ -57,11 +60,15 @@ function compareContent(left: unknown, right: unknown, depth: number): number {
 function compareKinds(left: unknown, kind: number, right: unknown, other: number): number {
   const numeric =
     (kind === KIND.number && other === KIND.bigint) || (kind === KIND.bigint && other === KIND.number)
-  if (!numeric) return kind - other
+  if (!numeric) return rankOf(kind) - rankOf(other)
   if (left !== left) return 1
   if (right !== right) return -1
   if ((left as number | bigint) < (right as number | bigint)) return -1
   return (left as number | bigint) > (right as number | bigint) ? 1 : 0
+}
+
+function rankOf(kind: number): number {
+  return kind === KIND.temporal ? 2 * KIND.date + 1 : 2 * kind
 }
 
 function compareArrays(left: readonly unknown[], right: readonly unknown[], depth: number): number {

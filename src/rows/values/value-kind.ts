@@ -1,7 +1,11 @@
 import { types } from 'node:util'
+import { isTemporal } from '../../base/temporal.ts'
 import { ShoalError } from '../../base/errors.ts'
 
-/** The kinds of keys. Their numbers define the default order between kinds, with `null` and `undefined` last. */
+/**
+ * The kinds of keys. Their numbers define the default order between kinds, with `null` and `undefined` last. They also seed
+ * hashes, so they never change.
+ */
 export const KIND = {
   boolean: 1,
   number: 2,
@@ -15,6 +19,8 @@ export const KIND = {
   object: 10,
   null: 11,
   undefined: 12,
+  /** It sorts after `date`. */
+  temporal: 13,
 } as const
 
 /** Bounds nesting, so that a cyclic key cannot overflow the stack. */
@@ -41,6 +47,7 @@ function kindOfObject(value: object): number {
   if (ArrayBuffer.isView(value)) return KIND.bytes
   if (types.isMap(value)) return KIND.map
   if (types.isSet(value)) return KIND.set
+  if (isTemporal(value)) return KIND.temporal
   // Promises, regular expressions, errors, buffers: their content is not in their properties.
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
   if (tag === 'Promise') throw refusedKey('a promise', 'let mapAsync() wait for it before')

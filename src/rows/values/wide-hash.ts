@@ -1,3 +1,4 @@
+import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { hashKey, tableMix } from './hashing.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
@@ -46,6 +47,8 @@ function secondHash(value: unknown, depth: number): number {
       }
       return sum
     }
+    case KIND.temporal:
+      return hashText(seed, temporalKey(value as TemporalValue))
     default: {
       checkKeyDepth(depth + 1)
       let hash = seed

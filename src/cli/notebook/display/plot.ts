@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { z } from 'zod'
+import { asDate, isTemporalTime } from '../../../base/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
@@ -103,7 +104,7 @@ function chartOf(rows: readonly object[], options: PlotOptions): Chart {
         ...(colors === undefined ? [] : [textOf(colors[i])]),
         ...(ys.length > 1 ? [y] : []),
       ].join(', ')
-      return [{ x: xScale === 'labels' ? textOf(xs[i]) : Number(xs[i]), y: Number(value), series }]
+      return [{ x: xScale === 'labels' ? textOf(xs[i]) : positionOf(xs[i]), y: Number(value), series }]
     }),
   )
   if (points.length === 0) throw refusal(`no row has values for both ${x} and ${ys.join(', ')}`)
@@ -132,7 +133,11 @@ function valuesOf(rows: readonly object[], name: Column): unknown[] {
 function kindOf(values: readonly unknown[]): Axis['scale'] {
   const present = values.filter(value => !isMissing(value))
   if (present.every(isNumber)) return 'linear'
-  return present.every(value => value instanceof Date) ? 'time' : 'labels'
+  return present.every(value => value instanceof Date || isTemporalTime(value)) ? 'time' : 'labels'
+}
+
+function positionOf(value: unknown): number {
+  return Number(isTemporalTime(value) ? asDate(value).date : value)
 }
 
 function isNumber(value: unknown): value is number | bigint {

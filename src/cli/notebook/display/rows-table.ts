@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { isTemporal } from '../../../base/temporal.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { element, NO_FORMULAS, remark, type Markup } from './markup.ts'
@@ -86,5 +87,6 @@ export function textOf(value: unknown): string {
   if (value === undefined) return ''
   if (typeof value === 'string' || typeof value === 'bigint') return String(value)
   if (value instanceof Date) return inspect(value).replace('T00:00:00.000Z', '')
+  if (isTemporal(value)) return value.toJSON()
   return inspect(value, { breakLength: Infinity, compact: true })
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isMainThread, type TransferListItem } from 'node:worker_threads'
+import { inspectTemporalValues } from '../../../base/temporal.ts'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
@@ -62,6 +63,7 @@ const RESULT_FILE_BYTES_MIN = 2 ** 20
 const port = isMainThread ? await processPort() : threadPort()
 const { settings, cells, memory, filePrefix } = port
 usePackagesOf(settings.packages)
+inspectTemporalValues()
 const disk = { prefix: filePrefix, reserveBytes: settings.diskReserveBytes, peer: settings.self }
 const spills = new SpillFiles({ ...disk, directory: settings.spillDirectory })
 const runner = new TaskRunner({ fragmentSource, tableChecker })

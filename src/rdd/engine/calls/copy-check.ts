@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { isTemporal } from '../../../base/temporal.ts'
 import { isCaptured, isNativeText, textOf } from '../../../closure/index.ts'
 import { allExtraNames, classOf, decodeRows, encodeRows, LISTED_LENGTH_MAX } from '../../../rows/index.ts'
 import type { RowUse } from '../../plan/calls.ts'
@@ -163,7 +164,8 @@ function isLeaf(value: object): boolean {
     ArrayBuffer.isView(value) ||
     types.isArrayBuffer(value) ||
     types.isRegExp(value) ||
-    types.isBoxedPrimitive(value)
+    types.isBoxedPrimitive(value) ||
+    isTemporal(value)
   )
 }
 

@@ -1,12 +1,13 @@
 import { types } from 'node:util'
+import { isTemporal, temporalKey } from '../../../base/temporal.ts'
 import { ENGINE } from '../../task/config.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { radixSort, sortTies } from './radix-sort.ts'
 
 /**
  * Stable sorting by keys in the default order, ascending or descending. Numbers and dates are radix sorted on all 64
- * bits. Strings are radix sorted on the 64 bits after their common prefix, and so are long runs of ties. All other keys
- * use TimSort.
+ * bits. Strings are radix sorted on the 64 bits after their common prefix, and so are long runs of ties. `Temporal`
+ * values are sorted as strings. All other keys use TimSort.
  */
 
 /** Shorter runs of ties are compared. */
@@ -35,6 +36,7 @@ export function sortOrder(keys: readonly unknown[], ascending: boolean): Uint32A
     const times = keys.map(date => date.getTime())
     return sortNumbers(times, order, ascending)
   }
+  if (type === 'object' && keys.every(isTemporal)) return sortOrder(keys.map(temporalKey), ascending)
   return sortByComparing(keys, order, ascending)
 }
 

@@ -1,3 +1,4 @@
+import { isTemporal } from '../../../base/temporal.ts'
 import { classOf } from '../../../rows/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
 import { pairsBlock, type Block } from '../../task/blocks/block.ts'
@@ -380,7 +381,8 @@ function isPlain(value: unknown): boolean {
     typeof prototype !== 'object' ||
     prototype === null ||
     PLAIN.has(prototype) ||
-    classOf(value) !== undefined
+    classOf(value) !== undefined ||
+    isTemporal(value)
   )
 }
 

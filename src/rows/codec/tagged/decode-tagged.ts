@@ -1,3 +1,4 @@
+import { decodeTemporal } from '../../../base/temporal.ts'
 import type { BatchReader } from '../batch-reader.ts'
 import { malformed } from '../batch-format.ts'
 import { rowPrototype } from '../declared-classes.ts'
@@ -10,7 +11,7 @@ export function readTagged(reader: BatchReader, count: number): unknown[] {
   try {
     for (let i = 0; i < count; i++) decoder.into(values, i)
   } catch (error) {
-    // A stack overflow, or an invalid regular expression.
+    // A stack overflow, or an invalid regular expression or `Temporal` value.
     if (error instanceof RangeError || error instanceof SyntaxError) {
       throw malformed(`a value that cannot be made: ${error.message}`)
     }
@@ -103,6 +104,8 @@ class TaggedDecoder {
         return this.#extended()
       case TAG.again:
         return this.#backReference()
+      case TAG.temporal:
+        return decodeTemporal(reader.prefixedText())
       default:
         throw malformed(`a value with the unknown tag ${tag}`)
     }

@@ -1,4 +1,6 @@
 import { types } from 'node:util'
+import { encodeTemporal, isTemporal } from '../../../base/temporal.ts'
+import { EXTENDED_VERSION, TEMPORAL_VERSION, VERSION } from '../batch-format.ts'
 import type { ByteWriter } from '../byte-writer.ts'
 import { CycleWriter, SharingWriter } from './cycle-writer.ts'
 import { classOf } from '../declared-classes.ts'
@@ -31,15 +33,15 @@ export function writeTagged(
   values: readonly unknown[],
   count: number,
   isExact = false,
-): { isExtended: boolean } {
+): { version: number } {
   const encoder = new TaggedEncoder(writer, isExact)
   for (let i = 0; i < count; i++) encoder.row(values, i)
   return encoder
 }
 
 class TaggedEncoder {
-  /** Some value needed a tag of version 3. */
-  isExtended = false
+  /** The oldest version of a batch that has all the tags written. */
+  version = VERSION
   readonly #writer: ByteWriter
   readonly #shapes = new ShapeTable()
   /** The ids of declared classes, each as a shape of one name. */
@@ -161,8 +163,12 @@ class TaggedEncoder {
     if (isContainer) this.#leave()
   }
 
+  #needs(version: number): void {
+    this.version = Math.max(this.version, version)
+  }
+
   #extras(value: object, names: readonly string[]): void {
-    this.isExtended = true
+    this.#needs(EXTENDED_VERSION)
     this.#writer.count(names.length)
     for (const name of names) {
       this.#writer.prefixedText(name)
@@ -228,7 +234,7 @@ class TaggedEncoder {
   #record(value: Record<string, unknown>): void {
     const names = Object.keys(value)
     const hasNoPrototype = isBare(value)
-    this.isExtended ||= hasNoPrototype
+    if (hasNoPrototype) this.#needs(EXTENDED_VERSION)
     this.#writer.byte(hasNoPrototype ? TAG.bare : TAG.record)
     if (this.#shape < 0 || !isSame(names, this.#names)) this.#changeShape(names)
     else this.#writer.count(this.#shape)
@@ -282,7 +288,7 @@ class TaggedEncoder {
     if (hasCause) this.#value(value.cause)
   }
 
-  /** Writes a leaf object: a date, bytes, a regular expression or a boxed primitive. */
+  /** Writes a leaf object: a date, bytes, a regular expression, a boxed primitive or a `Temporal` value. */
   #native(value: object): void {
     const writer = this.#writer
     if (types.isDate(value)) {
@@ -302,6 +308,10 @@ class TaggedEncoder {
     } else if (types.isBoxedPrimitive(value) && !types.isSymbolObject(value)) {
       writer.byte(TAG.boxed)
       this.#value(value.valueOf())
+    } else if (isTemporal(value)) {
+      this.#needs(TEMPORAL_VERSION)
+      writer.byte(TAG.temporal)
+      writer.prefixedText(encodeTemporal(value))
     } else throw new UnserializableValue('no plain data')
   }
 }

@@ -16,8 +16,9 @@
  *     bytes   = index in VIEW_NAMES u8, count of bytes, bytes; NaN always with the same bits
  *     again   = back-reference to an array, record, map, set or error of this row, in start order: only after `cyclic`
  *     instance = class, then a record; a class that is not known yet follows its number as a text (declared-classes.ts)
- *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): version 3 only
- *     bare    = a record without a prototype, such as the result of Object.groupBy: version 3 only
+ *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): from version 3
+ *     bare    = a record without a prototype, such as the result of Object.groupBy: from version 3
+ *     temporal = the text of `encodeTemporal`: from version 4
  *     cyclic  = before a row that holds back-references: one with cycles, or any row of `encodeExactRow`, which is not canonical
  */
 export const TAG = {
@@ -45,6 +46,7 @@ export const TAG = {
   instance: 21,
   extended: 22,
   bare: 23,
+  temporal: 24,
 } as const
 
 /** Errors that keep their type, as with structured clone; all others are `Error`. */
