@@ -82,7 +82,7 @@ export async function withRowTypes(
       if (!isSameType(type, known.get(name))) known.delete(name)
   const inherited = Array.from(known, ([name, type]) => [name, declaredName(type)] as const)
   const types: ColumnTypes = { ...Object.fromEntries(inherited), ...declared }
-  const inference = { types, nested, declared: Object.keys(declared) }
+  const inference = { types, nested, declared: Object.keys(declared), temporal: true }
   const typed = Object.entries(columns ?? declared).filter(([name]) => folders.includes(name))
   if (typed.length === 0) return { dataset, inference }
   const checks = typed.map(column => ({ op: 'map', fn: builtin('typedFolder', [], column) }) as const)

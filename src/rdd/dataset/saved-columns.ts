@@ -1,6 +1,7 @@
-import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import type { RowSchema } from '../io/formats/schema/row-schema.ts'
+import { hasTemporalColumns, withStoredText } from '../io/formats/schema/temporal-columns.ts'
 import { parquetSink, type PartitionOptions, type Sink } from '../lineage/saved-lineage.ts'
 import type { Dataset } from './dataset.ts'
 import { inferColumns } from './inferred-columns.ts'
@@ -36,20 +37,18 @@ export async function saveWithColumns(
     { signal, labels, taskTimeoutMs },
     sink.layout.partitionBy,
   )
-  const seen =
-    options.mode === 'append' ? await fittedToFiles(dataset, path, rows.seen, { signal }) : rows.seen
+  const mayDiffer = hasTemporalColumns(rows.seen) || rows.seen.columns.some(([, kind]) => kind === 'text')
+  const stored = options.mode === 'append' && mayDiffer ? await firstFileTypes(dataset, path, { signal }) : []
+  const declared = inferred.inference?.types ?? {}
+  const seen = withStoredJson(
+    withStoredText(rows.seen, stored, declared, dataset.environment.onWarning),
+    stored,
+  )
   await writeParts(rows.dataset, path, inferred.sinkOf(seen), options, { labels, isCounted: rows.isCached })
 }
 
 /** Releases up to 0.3.0 stored the strings of `toJSON` as JSON, and appended files must match theirs. */
-async function fittedToFiles(
-  dataset: Dataset,
-  path: string,
-  seen: RowSchema,
-  options: AbortOptions,
-): Promise<RowSchema> {
-  if (!seen.columns.some(([, kind]) => kind === 'text')) return seen
-  const stored = await firstFileTypes(dataset, path, options)
+function withStoredJson(seen: RowSchema, stored: readonly TypedColumn[]): RowSchema {
   const isJson = (name: string): boolean =>
     stored.some(each => each.name === name && each.type.kind === 'json')
   return {

@@ -1,3 +1,4 @@
+import type { TemporalValue } from '../../base/temporal.ts'
 import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
@@ -23,6 +24,7 @@ type ParameterValue =
   | bigint
   | string
   | Date
+  | TemporalValue
   | Uint8Array
   | readonly ParameterValue[]
 

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { PARTITION_COLUMNS_MAX, type OutputLayout, type SaveMode } from '../../base/output-layout.ts'
 import { declaresNested, type ColumnTypes } from '../../rows/types/declared-types.ts'
 import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
@@ -186,6 +187,7 @@ export function csvSink(
 export function parquetSink(
   options: ModeOptions & PartitionOptions & ParquetSaveOptions = {},
   inference?: Inference,
+  stored: readonly TypedColumn[] = [],
 ): Sink {
   const { mode, columns, codec, rowGroupRows } = options
   const name = 'saveAsParquet'
@@ -204,6 +206,7 @@ export function parquetSink(
       columns: Object.fromEntries(Object.entries(types).filter(([column]) => !partitionBy.includes(column))),
       isInferred: columns === undefined,
       ...(columns === undefined && inference && { declared: inference.declared }),
+      ...(isPacked && stored.length > 0 && { stored }),
       ...encoding,
     }
     const writer = builtin(isPacked ? 'packedParquetBytes' : 'parquetBytes', [], [parquet])

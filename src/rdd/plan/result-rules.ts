@@ -12,6 +12,8 @@ export interface ResultRules {
   declared: readonly string[]
   /** The option `nested` of the save. */
   nested: boolean
+  /** As in `Inference`. */
+  temporal?: boolean
   /** `types` has all columns that a row may have. */
   isClosed: boolean
   /** The lower-case names of the columns whose values name the table's folders. */

@@ -23,7 +23,7 @@ import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
 import { NamedResult } from './named-result.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { tableRows, writeToTable, type JobOptions } from './table-saving.ts'
+import { columnsOfTable, tableRows, writeToTable, type JobOptions } from './table-saving.ts'
 import { holdQuery, queryOf, rowsOf, type Table } from './table.ts'
 import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
 
@@ -236,7 +236,8 @@ export function queryHost<Row extends object>(
     async datasetShape(table, isNested, { path, ...how }) {
       const destination = errors && destinationOf(path, fences, { ...how, errors })
       const labels = environment.runner.labels(action)
-      return await scope.dataset(table)?.shape(isNested, { ...action, labels, destination })
+      const storedColumns = columnsOfTable(environment, path, signal)
+      return await scope.dataset(table)?.shape(isNested, { ...action, labels, destination, storedColumns })
     },
     query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
   }

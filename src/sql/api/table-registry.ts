@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { decodeRows, encodeRows } from '../../rows/index.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -191,9 +192,10 @@ function mayName(text: unknown, key: string): boolean {
   return new RegExp(`\\b${key}\\b`, 'i').test(text)
 }
 
+/** The row codec also copies `Temporal` values. */
 function copyOf<Options>(options: Options): Options {
   try {
-    return structuredClone(options)
+    return decodeRows<Options>(encodeRows([options]))[0]!
   } catch {
     throw sqlInvalid('the values of a query are plain data, without functions or symbols')
   }

@@ -1,3 +1,4 @@
+import type { StoredColumnsOf } from '../../rdd/io/formats/schema/temporal-columns.ts'
 import type { GivenRows, TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
@@ -16,7 +17,7 @@ import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
-import { destinationOf, storingAllColumns, type Destination } from '../../rdd/plan/destination.ts'
+import { destinationOf, storingAllColumns } from '../../rdd/plan/destination.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
@@ -37,7 +38,8 @@ export const deltaTableSink: TableSink = {
     saveAsTable(dataset.environment, name, datasetRows(dataset, options), options),
 }
 
-export type JobOptions = ActionOptions & { replication?: number; destination?: Destination | undefined }
+export type JobOptions = ActionOptions &
+  Pick<ActionContext['options'], 'destination' | 'storedColumns'> & { replication?: number }
 
 export type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
 
@@ -156,11 +158,13 @@ export async function saveAsTable(
       partitionBy: names,
       errors,
     })
+    const keepsColumns = mode !== 'overwrite' || replaceWhere !== undefined
+    const storedColumns = keepsColumns ? columnsOfTable(environment, path, options.signal) : undefined
     const saved = await writeToTable(
       environment,
       path,
       open,
-      { ...options, ...write, fences, destination },
+      { ...options, ...write, fences, destination, storedColumns },
       labels,
     )
     if (mode !== 'ignore') warnOfMissingTxn(path)
@@ -172,6 +176,17 @@ export async function saveAsTable(
   })
   if (errors.length > 0) throw errors[0]
   return result
+}
+
+export function columnsOfTable(
+  { files }: DatasetEnvironment,
+  path: string,
+  signal: AbortSignal | undefined,
+): StoredColumnsOf {
+  return async () => {
+    const { loadSnapshot, typedColumns } = await import('./query-engine.ts')
+    return typedColumns(await loadSnapshot(files, path, { signal }))
+  }
 }
 
 function propertiesOf(given: unknown): Record<string, string> | undefined {
@@ -248,8 +263,8 @@ export async function tableRows(
   options: JobOptions,
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<TableRows> {
-  const { signal, taskTimeoutMs, destination } = options
-  const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels, destination } }
+  const { signal, taskTimeoutMs, destination, storedColumns } = options
+  const action = { runsJobs: true, options: { signal, taskTimeoutMs, labels, destination, storedColumns } }
   const rows = await mergingFiles(open, options)(action)
   let { isCounted } = rows
   return {

@@ -1,3 +1,5 @@
+import type { StoredColumnsOf } from '../../rdd/io/formats/schema/temporal-columns.ts'
+import { firstFileTypes } from '../../rdd/dataset/row-types.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { checkArgumentCounts } from '../../rdd/argument-counts.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
@@ -189,7 +191,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
     if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
-    return await this.#derive<Row>((query, action) => query.rows(action, num), true).take(num, options)
+    return await this.#derive<Row>((query, action) => query.rows(action, num), { isPreview: true }).take(
+      num,
+      options,
+    )
   }
 
   /**
@@ -296,8 +301,9 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   ): Promise<SavedToPostgres> {
     const options = { name: 'saveToPostgres', ...given }
     const rows: Parameters<typeof saveToPostgres>[1] = {
-      describe: async signal => {
-        const action = this.#planningContext(false, { ...options, signal })
+      describe: async (signal, storedColumns) => {
+        const planning = this.#planningContext(false, { ...options, signal })
+        const action = { ...planning, options: { ...planning.options, storedColumns } }
         const query = await this.#query.get(action.options)
         return { columns: await query.columns(action), timeZone: query.timeZone }
       },
@@ -446,20 +452,28 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   async #save(path: string, saved: SavedFormat, sink: Sink, options?: SaveOptions): Promise<void> {
     const { partitionBy } = sink.layout
-    const files = this.#derive(async (query, action) => {
-      const pointZeroFolders = await pointZeroFoldersAt(
-        insideOf(this).environment.files,
-        path,
-        sink,
-        options ?? {},
-      )
-      return await query.files({ ...saved, partitionBy, pointZeroFolders }, false, action)
-    })
+    const isTyped = saved.format === 'parquet' && options?.mode === 'append'
+    const storedColumns = () => firstFileTypes(insideOf(this), path, { signal: options?.signal })
+    const files = this.#derive(
+      async (query, action) => {
+        const pointZeroFolders = await pointZeroFoldersAt(
+          insideOf(this).environment.files,
+          path,
+          sink,
+          options ?? {},
+        )
+        return await query.files({ ...saved, partitionBy, pointZeroFolders }, false, action)
+      },
+      isTyped ? { storedColumns } : {},
+    )
     await save(insideOf(files), path, tableSink(sink, options), options)
   }
 
   /** Derives another RDD from the same query. */
-  #derive<T>(make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>, isPreview = false): RDD<T> {
+  #derive<T>(
+    make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>,
+    { isPreview = false, storedColumns }: { isPreview?: boolean; storedColumns?: StoredColumnsOf } = {},
+  ): RDD<T> {
     return new RDD(
       insideOf(this).environment,
       deferred(
@@ -467,7 +481,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
         'sql',
         async probe => {
           if (isPreview && probe.options.labels) probe.options.labels.isPreview = true
-          return await make(await this.#preparedQuery(probe), probe)
+          const action = storedColumns ? { ...probe, options: { ...probe.options, storedColumns } } : probe
+          return await make(await this.#preparedQuery(action), action)
         },
         this.#text,
       ),

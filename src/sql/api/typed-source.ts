@@ -5,6 +5,7 @@ import { folded } from '../duckdb/sql-text.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { isOpen, type ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
 import { inferredTypes } from '../../rdd/io/formats/schema/row-schema.ts'
+import { hasTemporalColumns, withStoredText } from '../../rdd/io/formats/schema/temporal-columns.ts'
 import { steps } from '../../rdd/lineage/builders.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
 import { builtin } from '../../rdd/lineage/lineage.ts'
@@ -49,7 +50,7 @@ export async function typedRows(
   { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
-  { destination, ...options }: ActionContext['options'],
+  { destination, storedColumns, ...options }: ActionContext['options'],
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
   const { dataset, inference } = await withRowTypes(given, operator, {
@@ -73,7 +74,12 @@ export async function typedRows(
       [Symbol.dispose]: () => sound?.[Symbol.dispose](),
     }
   const inferring = { format: 'parquet', inference } as const
-  const { seen, ...rows } = sound ?? (await inferColumns(dataset, operator, inferring, options))
+  const { seen: found, ...rows } = sound ?? (await inferColumns(dataset, operator, inferring, options))
+  using stack = new DisposableStack()
+  stack.use(rows)
+  const stored = (hasTemporalColumns(found) && (await storedColumns?.())) || []
+  stack.move()
+  const seen = withStoredText(found, stored, inference.types, dataset.environment.onWarning)
   if (sound !== undefined) warnOfAbsent(dataset, operator, inferring, seen)
   const types = inferredTypes(seen, sound?.types ?? inference.types)
   const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
@@ -116,7 +122,12 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 export async function typedSource(
   { operator, subject }: Naming,
   { dataset, types, isInferred, count = 0, columnBytes = new Map() }: TypedRows,
-  { mayUse = () => true, destination: _destination, ...options }: ActionContext['options'],
+  {
+    mayUse = () => true,
+    destination: _destination,
+    storedColumns: _stored,
+    ...options
+  }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { z } from 'zod'
+import type { StoredColumnsOf } from '../../rdd/io/formats/schema/temporal-columns.ts'
 import { hasCode } from '../../base/errors.ts'
 import { printable, truncate } from '../../base/printable.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
@@ -18,7 +19,14 @@ import { printedValue, SHOWN_CHARS_MAX, unroundedType } from './printed-values.t
 import { RunningCopy } from './running-copy.ts'
 import { isNameList } from './selection.ts'
 import { tableName, type TableName } from './table-name.ts'
-import { checkOverwrite, findTarget, matchName, primaryKey, type TargetTable } from './target-table.ts'
+import {
+  checkOverwrite,
+  findTarget,
+  textColumns,
+  matchName,
+  primaryKey,
+  type TargetTable,
+} from './target-table.ts'
 
 const METHOD = 'saveToPostgres'
 const STAGED = 'pg_temp.shoal_rows'
@@ -36,7 +44,10 @@ const NULLS_EQUAL = `
 
 /** The result of a query, as a save needs it. */
 export interface SavedRows {
-  describe(signal: AbortSignal): Promise<{ columns: readonly TypedColumn[]; timeZone: string }>
+  describe(
+    signal: AbortSignal,
+    storedColumns: StoredColumnsOf,
+  ): Promise<{ columns: readonly TypedColumn[]; timeZone: string }>
   /** CSV without a header, whose first column is a constant. Without that, a row `\.` would end the COPY with success. */
   csv(textOf: (column: TypedColumn) => string, signal: AbortSignal): AsyncIterable<Uint8Array>
 }
@@ -73,7 +84,10 @@ export class PostgresSave {
     const { runner, onWarning } = this.#environment
     const { mode } = this.#options
     using copy = new RunningCopy(METHOD, runner, { ...this.#options, labels: runner.labels(this.#options) })
-    const { columns, timeZone } = await rows.describe(copy.signal)
+    const { columns, timeZone } = await rows.describe(copy.signal, async () => {
+      await using early = await Connection.open(this.#address, this.shown, copy.signal)
+      return await textColumns(early, this.#name)
+    })
     await using connection = await Connection.open(this.#address, this.shown, copy.signal)
     const table = await findTarget(connection, this.#name, columns, this.#keys)
     const keys = mode === 'upsert' ? await this.#upsertKeys(connection, table) : []

@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import { z } from 'zod'
 import { printable } from '../../base/printable.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
-import { isInstant, isScalar, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
+import { isInstant, isScalar, VARCHAR, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
 import type { Connection } from './connection/connection.ts'
@@ -40,6 +40,7 @@ const CASCADES = `
 const CHILDREN = `
   SELECT inhrelid::regclass::text AS name FROM pg_inherits JOIN pg_class ON oid = inhrelid
   WHERE inhparent = $1::regclass AND NOT relispartition`
+const TEXT_TYPES = new Set(['text', 'varchar', 'bpchar', 'name', 'citext', 'json', 'jsonb'])
 const named = z.object({ name: z.string() })
 
 /** Matches the columns by name. @param keys For the advice on a missing table. @throws POSTGRES_FAILED, PLAN_INVALID */
@@ -73,6 +74,16 @@ export async function findTarget(
     )
   })
   return { ...table, sql: `${identifier(table.schema)}.${identifier(table.name)}`, columns }
+}
+
+/** The columns that hold text or JSON, or arrays of that. None if there is no such table. */
+export async function textColumns(connection: Connection, { sql }: TableName): Promise<TypedColumn[]> {
+  if ((await connection.rows(named, TABLE, [sql])).length === 0) return []
+  const attributes = await connection.rows(attribute, ATTRIBUTES, [sql])
+  const types = await resolveTypes(connection, attributes)
+  return attributes
+    .filter((_, at) => TEXT_TYPES.has(types[at]!.base))
+    .map(({ name }) => ({ name, type: VARCHAR }))
 }
 
 /** Case matters only between names that differ in nothing else. */

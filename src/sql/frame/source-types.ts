@@ -1,3 +1,4 @@
+import type { TemporalTime, TemporalValue } from '../../base/temporal.ts'
 import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import type { Flat, UntypedRow, With } from './row-types.ts'
 import type { SqlTypeValue } from './sql-type.ts'
@@ -74,10 +75,17 @@ type Value<T> = T extends undefined
   ? null
   : T extends Date | Uint8Array | string | number | bigint | boolean
     ? T
-    : T extends readonly (infer Item)[] | ReadonlySet<infer Item> | (ArrayBufferView & ArrayLike<infer Item>)
-      ? Value<Item>[]
-      : T extends ReadonlyMap<unknown, infer Item>
-        ? Record<string, Value<Item>>
-        : T extends object
-          ? Fields<T>
-          : T
+    : T extends TemporalValue
+      ? T extends TemporalTime
+        ? Date
+        : string
+      : T extends
+            | readonly (infer Item)[]
+            | ReadonlySet<infer Item>
+            | (ArrayBufferView & ArrayLike<infer Item>)
+        ? Value<Item>[]
+        : T extends ReadonlyMap<unknown, infer Item>
+          ? Record<string, Value<Item>>
+          : T extends object
+            ? Fields<T>
+            : T

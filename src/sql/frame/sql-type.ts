@@ -1,3 +1,5 @@
+import type { TemporalTime } from '../../base/temporal.ts'
+
 /** The JavaScript type of the non-null values of an SQL type, such as `(string | null)[]` for `'VARCHAR[]'`. */
 export type SqlTypeValue<Type extends string, Integer = bigint> = ValueOf<Parsed<Trimmed<Type>>, Integer>
 
@@ -15,7 +17,7 @@ interface Scalars<Integer = bigint>
     Record<`${'' | 'U'}${'BIGINT' | 'HUGEINT'}` | 'INT64' | 'BIGNUM', [Integer, number | bigint]>,
     Record<'VARCHAR' | 'TEXT' | 'STRING' | 'ENUM' | 'BIT' | Clock, [string, string]>,
     Record<'BLOB' | 'BYTE_ARRAY', [Uint8Array, Uint8Array]>,
-    Record<Time, [Date, Date | string]> {
+    Record<Time, [Date, Date | TemporalTime | string]> {
   BOOLEAN: [boolean, boolean]
   DECIMAL: [number, number | bigint | string]
   UUID: [string, string | Uint8Array]

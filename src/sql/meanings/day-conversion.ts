@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { timeKindOf } from '../duckdb/parameters.ts'
 import { getOrInsert } from '../../base/maps.ts'
 import { DATE, TIMESTAMPTZ, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { atUtc, holdsDates, isDay, isUtcMidnight } from '../duckdb/instants.ts'
@@ -133,8 +134,11 @@ export class DayConversion {
   }
 
   async #typeOf(part: QueryPart, scope: Query): Promise<DataType | undefined> {
-    if (this.#valueOf(part) !== undefined)
-      return this.#valuesOf(part).some(types.isDate) ? TIMESTAMPTZ : undefined
+    if (this.#valueOf(part) !== undefined) {
+      const values = this.#valuesOf(part)
+      if (values.some(types.isDate)) return TIMESTAMPTZ
+      return values.some(value => timeKindOf(value) === 'date') ? DATE : undefined
+    }
     if (isExpression(part) && part.class === 'CONSTANT') return undefined
     if (isExpression(part) && statedType(part)?.kind === 'date') return DATE
     return await getOrInsert(

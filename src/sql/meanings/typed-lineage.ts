@@ -1,6 +1,6 @@
-import { types } from 'node:util'
+import { timeKindOf } from '../duckdb/parameters.ts'
 import type { QuerySettings } from '../../rdd/plan/fragment.ts'
-import { TIMESTAMPTZ, VARCHAR } from '../../rows/types/data-type.ts'
+import { DATE, TIMESTAMP, TIMESTAMPTZ, VARCHAR } from '../../rows/types/data-type.ts'
 import { parseDeclaredType } from '../../rows/types/declared-types.ts'
 import { QueryLineage } from '../lineage/query-lineage.ts'
 import { calledName, parameterOf } from '../parser/nodes.ts'
@@ -26,7 +26,10 @@ export function lineageOf(
     const udf = settings.functions?.find(({ name }) => name === calledName(call))
     if (udf !== undefined) return parseDeclaredType(udf.name, udf.returns)
     const value = parameters.get(parameterOf(call))
-    if (types.isDate(value)) return TIMESTAMPTZ
+    const time = timeKindOf(value)
+    if (time === 'timestamptz') return TIMESTAMPTZ
+    if (time === 'timestamp') return TIMESTAMP
+    if (time === 'date') return DATE
     return typeof value === 'string' ? VARCHAR : undefined
   })
 }

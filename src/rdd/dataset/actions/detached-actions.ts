@@ -18,7 +18,7 @@ import type { Dataset, Elements, Pair } from '../dataset.ts'
 import { detach, detachSaving, type Detaching } from './detach.ts'
 import { DETACHED_OPTIONS } from '../option-names.ts'
 import * as results from './result-actions.ts'
-import { withRowTypes } from '../row-types.ts'
+import { firstFileTypes, withRowTypes } from '../row-types.ts'
 import type { FileContent, OutputOptions } from '../saving.ts'
 
 /**
@@ -96,7 +96,9 @@ export class DetachedActions<T> {
   ): Promise<DetachedJob<void>> {
     const given = { ...options, signal: this.#options.signal }
     const { dataset, inference } = await withRowTypes(this.#dataset, 'saveAsParquet', given, path)
-    return detachSaving(dataset, this.#options, path, parquetSink(options, inference), options)
+    const isInferredAppend = options?.mode === 'append' && options.columns === undefined
+    const stored = isInferredAppend ? await firstFileTypes(dataset, path, { signal: given.signal }) : []
+    return detachSaving(dataset, this.#options, path, parquetSink(options, inference, stored), options)
   }
 
   /** Submits {@link RDD.saveAsBinaryFiles} as a detached job. */

@@ -1,3 +1,4 @@
+import { asDate, isTemporal, isTemporalTime } from '../../../base/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ResultGroup, ResultSummary, Strays } from '../../plan/result-rules.ts'
 import { abbreviate } from '../../task/failed-element.ts'
@@ -81,8 +82,11 @@ function faultOf(value: unknown, stored: KeyColumn['stored']): string | undefine
   if (value === null) return 'is NULL: filter such rows out, or choose another key'
   if (typeof value === 'number' && !Number.isSafeInteger(value))
     return `is ${value}, which may be rounded: use whole numbers below 2^53, bigints or text`
+  if (isTemporalTime(value) && asDate(value).restNs !== 0)
+    return `is ${value.toJSON()}, but keys are compared to the millisecond: call round('millisecond'), or use its text`
   const kind = kindOf(value)
-  if (kind === undefined) return 'is not a string, a whole number, a valid Date, a boolean or a Uint8Array'
+  if (kind === undefined)
+    return 'is not a string, a whole number, a valid Date, a Temporal value, a boolean or a Uint8Array'
   if (stored === undefined || stored.kind === kind) return undefined
   return `has ${kind} values in the source, but is ${stored.type} in ${stored.table}: convert it in the source`
 }
@@ -92,6 +96,7 @@ function kindOf(value: unknown): KeyKind | undefined {
   if (typeof value === 'number' || typeof value === 'bigint') return 'number'
   if (typeof value === 'boolean') return 'boolean'
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? undefined : 'date'
+  if (isTemporal(value)) return isTemporalTime(value) ? 'date' : 'text'
   return value instanceof Uint8Array ? 'bytes' : undefined
 }
 
@@ -99,6 +104,7 @@ function textOf(value: unknown): string {
   // A table stores half a surrogate pair as U+FFFD.
   if (typeof value === 'string') return JSON.stringify(value.toWellFormed())
   if (value instanceof Date) return value.toJSON()
+  if (isTemporal(value)) return textOf(isTemporalTime(value) ? asDate(value).date : value.toJSON())
   if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`
   // String() rounds the digits of a large number.
   return String(typeof value === 'number' && Number.isInteger(value) ? BigInt(value) : value)

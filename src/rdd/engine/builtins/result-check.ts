@@ -21,7 +21,7 @@ import { keyText } from './key-builtins.ts'
 const OPERATOR = 'saveAsTable'
 const WRITERS_MAX = 4
 const FAULT_CHARS_MAX = 600
-const QUOTED_KINDS = new Set<ScalarKind | null>(['string', 'date', 'bytes'])
+const QUOTED_KINDS = new Set<ScalarKind | null>(['string', 'text', 'date', 'bytes'])
 const UNQUOTED_SCALARS = new Set(['number', 'bigint', 'boolean'])
 
 /** A copy of a result, which later changes to the object do not reach. */

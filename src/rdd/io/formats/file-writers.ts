@@ -1,5 +1,6 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
+import { withStoredText } from './schema/temporal-columns.ts'
 import { ByteWriter, encodeRows } from '../../../rows/index.ts'
 import { csvFormatter, csvLayout, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
@@ -61,7 +62,11 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   packedCsvBytes: (options: CsvLayout, codec: SaveCodec | null): StreamFunction =>
     writePacked(seen => csvWriter(csvLayout(options, seen), codec)),
   packedParquetBytes: (options: PlannedParquet): StreamFunction =>
-    writePacked(seen => parquetWriter({ ...options, columns: inferredTypes(seen, options.columns) })),
+    writePacked((seen, task) => {
+      const { stored = [], columns = {} } = options
+      const fitted = withStoredText(seen, stored, columns, text => task.warn(text, text))
+      return parquetWriter({ ...options, columns: inferredTypes(fitted, columns) })
+    }),
 }
 
 function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {

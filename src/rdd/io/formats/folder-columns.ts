@@ -1,3 +1,4 @@
+import { asDate, isTemporal, isTemporalTime, temporalType } from '../../../base/temporal.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
 import { numberText } from './json-text.ts'
@@ -62,14 +63,20 @@ export function folderValue(value: unknown, column: string): string | null {
   if (typeof value === 'string') return value
   if (typeof value === 'number') return numberText(value)
   if (typeof value === 'bigint' || typeof value === 'boolean') return String(value)
-  if (value instanceof Date && !Number.isNaN(value.getTime()))
-    return value
-      .toISOString()
-      .replace('T', ' ')
-      .replace(/(?:\.000)?Z$/, '')
+  if (value instanceof Date && !Number.isNaN(value.getTime())) return timeText(value, 0)
+  if (isTemporalTime(value)) {
+    const { date, restNs } = asDate(value)
+    return temporalType(value).sql === 'date' ? date.toISOString().split('T')[0]! : timeText(date, restNs)
+  }
+  if (isTemporal(value)) return value.toJSON()
   throw new TypeError(
     `partitionBy: column "${column}" has a value that cannot name a folder: use strings, numbers, bigints, booleans or valid dates`,
   )
+}
+
+function timeText(date: Date, restNs: number): string {
+  const text = date.toISOString().replace('T', ' ').slice(0, -1) + String(restNs).padStart(6, '0')
+  return text.replace(/\.0+$|(?:000){1,2}$/, '')
 }
 
 function escaped(character: string): string {

@@ -1,3 +1,4 @@
+import { isTemporalTime } from '../../../base/temporal.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
 
@@ -26,6 +27,7 @@ export function parquetValue(value: unknown, column: string, operator: string = 
   if (value instanceof Date) return new Date(value)
   if (value instanceof Uint8Array) return new Uint8Array(value)
   if (typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'symbol') return value
+  if (isTemporalTime(value)) return value
   return textOf(value) ?? serialized(value, column, operator)
 }
 

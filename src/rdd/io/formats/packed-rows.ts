@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { isTemporalTime } from '../../../base/temporal.ts'
 import { decodeRows, RowEncoder } from '../../../rows/index.ts'
 import { declaresNested } from '../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
@@ -111,8 +112,8 @@ export function shareSummary(partitions: number): (summaries: Iterable<RowSchema
 }
 
 /** Writes packed batches that follow the summary of all partitions. */
-export function writePacked(writerOf: (schema: RowSchema) => StreamFunction): StreamFunction {
-  return async function* (chunks, ...rest) {
+export function writePacked(writerOf: (schema: RowSchema, task: Warner) => StreamFunction): StreamFunction {
+  return async function* (chunks, partition, signal, task) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
     const { value: schema } = await elements.next()
     if (schema === undefined || schema instanceof Uint8Array)
@@ -120,7 +121,7 @@ export function writePacked(writerOf: (schema: RowSchema) => StreamFunction): St
     async function* rows(): AsyncGenerator<unknown[]> {
       for await (const packed of elements) yield unpackRows(packed)
     }
-    yield* writerOf(schema)(rows(), ...rest)
+    yield* writerOf(schema, task)(rows(), partition, signal, task)
   }
 }
 
@@ -161,7 +162,7 @@ function parquetRow(row: unknown, convert: (value: unknown, column: string) => u
 
 /** A copy of a list, map or struct, which must not become JSON. */
 function nestedValue(value: unknown, column: string): unknown {
-  if (typeof value !== 'object' || value === null) return parquetValue(value, column)
+  if (typeof value !== 'object' || value === null || isTemporalTime(value)) return parquetValue(value, column)
   const copy = (inner: unknown): unknown => nestedValue(inner, column)
   if (hasToJson(value)) return copy(value.toJSON(''))
   if (Array.isArray(value)) return value.map(copy)

@@ -16,7 +16,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { deltaName, type DeltaScalar } from '../../../rows/types/delta-types.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
-import { fieldNamed, holdsText } from '../log/schema.ts'
+import { dataTypeOf, fieldNamed, holdsText } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { isWidening, wholeDigitsOf } from '../log/widening.ts'
 import type { NewType } from './type-paths.ts'
@@ -78,6 +78,13 @@ export function checkTyped(table: Snapshot, columns: readonly TypedColumn[]): vo
     return isUntyped && isBetterThanText(type) ? [{ name: field.name, type }] : []
   })
   if (first.length > 0) throw new NarrowTable({ table, wider: [], first })
+}
+
+/** The columns of a table that keep their type whatever a write brings. None if there is no table. */
+export function typedColumns(table: Snapshot | undefined): TypedColumn[] {
+  return (table?.fields ?? [])
+    .filter(({ metadata }) => metadata[UNTYPED_MARK] !== true)
+    .map(({ name, type }) => ({ name, type: dataTypeOf(type) }))
 }
 
 function isBetterThanText(type: DataType): boolean {

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import type { TemporalTime } from '../../../base/temporal.ts'
 import { checkArgumentCounts } from '../../../rdd/argument-counts.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -540,7 +541,7 @@ export interface Expr<out T> {
    * const df = mesh.sql(`select date '2024-01-31' as sold`).toDF()
    * await df.select(e => ({ days: e.sold.diffDays(new Date('2024-01-01')) })).first() // → { days: 30 }
    */
-  diffDays<A extends Time, B extends Operand<Time>>(this: Expr<A>, start: B): Of<number, A, B>
+  diffDays<A extends Time, B extends Operand<Time> | TemporalTime>(this: Expr<A>, start: B): Of<number, A, B>
   /**
    * As text in a format of `strftime`, such as `'%Y-%m-%d'`.
    * @example

@@ -1,3 +1,4 @@
+import type { TemporalTime, TemporalValue } from '../../../base/temporal.ts'
 import type { Vector } from '../../duckdb/parameters.ts'
 
 /** The types of the operands and results of column expressions. */
@@ -16,10 +17,27 @@ export type Fits<A, B> = [A] extends [B] ? true : false
 
 /** A column expression, or a value that is bound to the query. */
 export type Operand<T> = T | Typed<T>
-export type ValueOf<O> = O extends Typed<infer T> ? T : AsList<O>
-type AsList<T> = T extends Vector ? T[number][] : T
+export type ValueOf<O> = O extends Typed<infer T> ? T : Returned<O>
+/** A constant as a query returns it. */
+type Returned<T> = T extends Vector
+  ? T[number][]
+  : T extends TemporalValue
+    ? T extends TemporalTime
+      ? Date
+      : string
+    : T extends readonly TemporalValue[]
+      ? Returned<T[number]>[]
+      : T
 export type Numeric = number | bigint | null
-export type Constant = Numeric | boolean | string | Date | Uint8Array | Vector | readonly Constant[]
+export type Constant =
+  | Numeric
+  | boolean
+  | string
+  | Date
+  | TemporalValue
+  | Uint8Array
+  | Vector
+  | readonly Constant[]
 export type Argument = Constant | Typed<unknown>
 
 /** `R`, which is NULL where `A` or an operand among `B` is. */
@@ -31,8 +49,8 @@ export type Base<T> = T extends string
   ? string
   : T extends boolean
     ? boolean
-    : T extends Vector
-      ? AsList<T>
+    : T extends Vector | TemporalValue | readonly TemporalValue[]
+      ? Returned<T>
       : Widened<T>
 
 /** The plain numbers or texts that go with `T`. Unlike a conditional type, an index accepts them where `T` is generic. */
@@ -41,7 +59,15 @@ type Plain<T> = { number: number | bigint; string: string }[T extends unknown
   : never]
 
 /** The non-null values that `T` can be compared or combined with. */
-type Kind<T> = (T extends null ? never : T extends Numeric ? number | bigint : Base<T>) | Plain<T>
+type Kind<T> =
+  | (T extends null
+      ? never
+      : T extends Numeric
+        ? number | bigint
+        : T extends Date
+          ? Date | TemporalTime
+          : Base<T>)
+  | Plain<T>
 export type Comparable<T> = Kind<T> | Typed<Kind<T> | null>
 export type Alternative<T> = [T] extends [null] ? Argument : Operand<Kind<T> | WithNullParts<T> | null>
 

@@ -1,4 +1,5 @@
 import { inspect, types } from 'node:util'
+import { describeTemporal, isTemporal } from '../../../base/temporal.ts'
 import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -37,6 +38,7 @@ function copied(value: unknown): SqlValue {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
   if (typeof value === 'number' || typeof value === 'bigint') return value
   if (types.isDate(value) && !Number.isNaN(value.getTime())) return new Date(value)
+  if (isTemporal(value)) return value
   if (types.isUint8Array(value)) return Uint8Array.from(value)
   if (Array.isArray(value) || types.isTypedArray(value)) return Array.from<unknown, SqlValue>(value, copied)
   const advice = 'write null for NULL, array() or struct() to combine columns, and udf() for a function'
@@ -62,6 +64,7 @@ export function callNode(
 export function nodeText(node: ExpressionNode, depth = 4): string {
   if (node.kind === 'column') return node.name
   if (node.kind === 'element') return 'element'
+  if (node.kind === 'value' && isTemporal(node.value)) return describeTemporal(node.value)
   if (node.kind === 'value') return inspect(node.value, { maxArrayLength: 5, breakLength: Infinity })
   return `${node.name}(${depth === 0 ? '…' : node.operands.map(each => nodeText(each, depth - 1)).join(', ')})`
 }

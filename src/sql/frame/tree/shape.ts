@@ -1,3 +1,4 @@
+import { isTemporal, temporalType } from '../../../base/temporal.ts'
 import {
   DECIMAL_DIGITS_MAX,
   isInstant,
@@ -130,6 +131,10 @@ export function valueShape(value: SqlValue): Shape {
   if (typeof value === 'bigint') return 'bigint'
   if (Array.isArray(value)) return { item: value.map(valueShape).reduce(commonShape, 'null') }
   if (typeof value === 'string') return 'text'
+  if (isTemporal(value)) {
+    const { sql } = temporalType(value)
+    return sql === 'date' || sql === 'text' ? sql : sql === 'timestamptz' ? 'instant' : 'other'
+  }
   if (typeof value !== 'number') return 'other'
   if (!Number.isSafeInteger(value) || Object.is(value, -0)) return 'double'
   return (value | 0) === value ? 'integer' : 'wide'

@@ -1,3 +1,4 @@
+import type { StoredColumnsOf } from '../../../rdd/io/formats/schema/temporal-columns.ts'
 import type { Destination } from '../../../rdd/plan/destination.ts'
 import { randomUUID } from 'node:crypto'
 import pLimit from 'p-limit'
@@ -32,6 +33,8 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
     mayUse?: ((column: string) => boolean) | undefined
     /** The table that the action writes, if any. */
     destination?: Destination | undefined
+    /** The columns to which the action adds rows, if any. */
+    storedColumns?: StoredColumnsOf | undefined
     /** Like `mergesSchema`, but only for the sources of DataFrames. */
     mergesFrames?: boolean | undefined
     /** Steps run even if peers have their output, and their reports get profiles. */

@@ -1,3 +1,4 @@
+import { hasNanoseconds, isTemporal } from '../../../base/temporal.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { loadLibrary } from '../../duckdb/library.ts'
@@ -105,6 +106,18 @@ export function parametersOf({ values = [] }: QueryOptions): Map<string, SqlValu
   )
   for (const [name, value] of entries) boundValue(library, name, value)
   return new Map(entries)
+}
+
+export function warnOfNanoseconds(
+  parameters: ReadonlyMap<string, SqlValue>,
+  warn: (text: string) => void,
+): void {
+  const isRounded = (value: unknown): boolean =>
+    Array.isArray(value) ? value.some(isRounded) : isTemporal(value) && hasNanoseconds(value)
+  if (parameters.values().some(isRounded))
+    warn(
+      `a query has Temporal values with nanoseconds, which are rounded down to microseconds: call round('microsecond') on them to accept that`,
+    )
 }
 
 /** `dates` gets no default, because an explicit 'date' accepts rounding without a warning. */

@@ -24,7 +24,14 @@ import { withNestedZones } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saved-formats.ts'
 import type { TableSource } from '../../sources/table-source.ts'
-import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'
+import {
+  checkColumns,
+  checkOptions,
+  parametersOf,
+  rowOptionsOf,
+  warnOfNanoseconds,
+  type QueryOptions,
+} from './sql-options.ts'
 import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
 import { reportOf } from '../../planner/steps/loads.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
@@ -101,6 +108,7 @@ export class SqlQuery implements ComputedSource {
         `a view cannot call the udf ${functions[0]!.name}(), which other programs lack: store its results with CREATE TABLE AS`,
       )
     const parameters = parametersOf(options)
+    warnOfNanoseconds(parameters, context.environment.onWarning)
     const { timeZone = 'UTC', meshOnly = false } = options
     const isZoned = !UTC.test(timeZone)
     const hasZone = options.timeZone !== undefined

@@ -2,6 +2,7 @@ import type { Summary } from '../../../rdd/engine/builtins/result-builtins.ts'
 import {
   commonKind,
   holds,
+  isTemporalKind,
   typeOfKind,
   type ColumnKind,
 } from '../../../rdd/io/formats/schema/column-kinds.ts'
@@ -147,7 +148,8 @@ function misspeltNames(
 function prevailingKind(name: string, given: readonly Tally[], stored: DataType | undefined): ColumnKind {
   const isText = stored?.kind === 'text'
   const tallies = given.map(({ kind, count }): Tally => {
-    const isString = kind === 'text' || (isText && (isNumber(kind) || kind === 'boolean'))
+    const isString =
+      kind === 'text' || (isText && (isNumber(kind) || kind === 'boolean' || isTemporalKind(kind)))
     return { kind: isString ? 'string' : kind, count }
   })
   const isStored = ({ kind }: Tally): number =>
@@ -177,6 +179,6 @@ function isNumber(kind: ColumnKind): boolean {
 function isKindOf(type: DataType, kind: ColumnKind): boolean {
   if (!isScalar(type)) return kind === 'object' || (typeof kind === 'object' && kind !== null)
   if (isNumeric(type)) return isNumber(kind)
-  if (isDateOrTimestamp(type)) return kind === 'date'
+  if (isDateOrTimestamp(type)) return kind === 'date' || isTemporalKind(kind)
   return kind === (type.kind === 'blob' ? 'bytes' : type.kind)
 }

@@ -83,6 +83,7 @@ export async function soundRows(
     types: columns ?? inference.types,
     declared,
     nested: inference.nested,
+    temporal: true,
     isClosed: columns !== undefined,
     partitionBy: partitionBy.filter(isStored).map(name => name.toLowerCase()),
     misspelt: [],

@@ -76,6 +76,18 @@ describe.runIf(testsPostgres)('saveToPostgres', () => {
       ])
   })
 
+  test('Temporal values go into dates and timestamps, and keep their text in text columns', async () => {
+    await run(
+      `set timezone = 'UTC'; create table temporal (day date, wall timestamp, at timestamptz, label text)`,
+    )
+    const at = Temporal.ZonedDateTime.from('2027-01-02T10:00:00.000001[Europe/Berlin]')
+    const row = { day: at.toPlainDate(), wall: at.toPlainDateTime(), at, label: at }
+    await localMesh().parallelize([row]).toDF().saveToPostgres(postgres().url, 'temporal')
+    expect(await rowsOf('temporal')).toEqual([
+      `(2027-01-02,"2027-01-02 10:00:00.000001","2027-01-02 09:00:00.000001+00",${at.toJSON()})`,
+    ])
+  })
+
   test('a DataFrame that was read from a table writes the same rows', async () => {
     await run(String.raw`create table original as select '\x00ff'::bytea as bytes, now() as at, localtimestamp as local, 1.25 as n,
         interval '1 year -1 s' as span, '{"a": null}'::jsonb as meta, array['x y', null] as tags, gen_random_uuid() as id;

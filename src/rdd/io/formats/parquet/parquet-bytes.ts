@@ -1,3 +1,4 @@
+import type { TypedColumn } from '../../../../rows/types/data-type.ts'
 import type { ColumnTypes, ParquetType } from '../../../../rows/types/declared-types.ts'
 import type { Chunks } from '../../../task/stream-step.ts'
 import { inferredTypes, inferSchema, shallowCopy } from '../schema/row-schema.ts'
@@ -45,6 +46,8 @@ export interface PlannedParquet extends ParquetEncoding {
   isInferred?: boolean
   /** Then the columns that `types` names. Plans up to 0.6.0 lack them. */
   declared?: readonly string[]
+  /** The columns of the files that a detached job appends to. */
+  stored?: readonly TypedColumn[]
 }
 
 /** A row group that was encoded during column inference. `parquetBytes` takes it as one element among its rows. */

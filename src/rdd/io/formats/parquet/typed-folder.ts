@@ -1,3 +1,4 @@
+import { isTemporalTime } from '../../../../base/temporal.ts'
 import { parseDeclaredType } from '../../../../rows/types/declared-types.ts'
 import { folderValue } from '../folder-columns.ts'
 import { textOf } from '../json-text.ts'
@@ -25,6 +26,7 @@ export function typedFolder(column: string, text: string): (row: unknown) => unk
     }
     for (const leaf of leaves) leaf.clear()
     if (!isDay) return row
-    return { ...row, [column]: folderValue(textOf(value) ?? value, column)?.replace(/[T ].*/, '') }
+    const day = isTemporalTime(value) ? value : (textOf(value) ?? value)
+    return { ...row, [column]: folderValue(day, column)?.replace(/[T ].*/, '') }
   }
 }

@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { hasNanoseconds, isTemporalTime, temporalType, type TemporalTime } from '../../../../base/temporal.ts'
 import { structName } from '../../../../rows/types/declared-types.ts'
 import { hasToJson, textOf } from '../json-text.ts'
 
@@ -22,9 +23,17 @@ const TYPES = {
   string: 'STRING',
   text: 'STRING',
   date: 'TIMESTAMP',
+  day: 'DATE',
+  wallClock: 'TIMESTAMP_NTZ',
+  wallClockNs: 'TIMESTAMP_NTZ',
+  instant: 'TIMESTAMPTZ',
+  instantNs: 'TIMESTAMPTZ',
   bytes: 'BYTE_ARRAY',
   object: 'JSON',
 } as const
+
+/** The kinds of `Temporal` values. Those that end in `Ns` have digits that their type lacks. */
+const TEMPORAL_KINDS = new Set<ColumnKind>(['day', 'wallClock', 'wallClockNs', 'instant', 'instantNs'])
 
 /** Beyond these limits, a value has a cycle or its keys are data. */
 const NESTED = { depthMax: 32, fieldsMax: 1_000 } as const
@@ -36,7 +45,12 @@ export function isRecord(row: unknown): row is Record<string, unknown> {
   return Object.prototype.toString.call(row) === '[object Object]'
 }
 
-export function scalarKind(value: unknown): ScalarKind | null {
+export function isTemporalKind(kind: ColumnKind): boolean {
+  return TEMPORAL_KINDS.has(kind)
+}
+
+/** @param temporal Otherwise `Temporal` values are text. */
+export function scalarKind(value: unknown, temporal = false): ScalarKind | null {
   switch (typeof value) {
     case 'number':
       return Number.isSafeInteger(value) ? 'whole' : 'number'
@@ -50,15 +64,29 @@ export function scalarKind(value: unknown): ScalarKind | null {
       if (value === null) return null
       if (value instanceof Date) return 'date'
       if (value instanceof Uint8Array) return 'bytes'
+      if (temporal && isTemporalTime(value)) return temporalKind(value)
       return textOf(value) === undefined ? 'object' : 'text'
     default:
       return null
   }
 }
 
+function temporalKind(value: TemporalTime): ScalarKind {
+  const { sql } = temporalType(value)
+  if (sql === 'date') return 'day'
+  const kind = sql === 'timestamp' ? 'wallClock' : 'instant'
+  return hasNanoseconds(value) ? `${kind}Ns` : kind
+}
+
 /** Widens a kind, in place, so that it holds a value with all that is nested in it. @throws TypeError past a limit */
-export function withNested(known: ColumnKind, value: unknown, column: string, depth = 0): ColumnKind {
-  const scalar = scalarKind(value)
+export function withNested(
+  known: ColumnKind,
+  value: unknown,
+  column: string,
+  temporal: boolean,
+  depth = 0,
+): ColumnKind {
+  const scalar = scalarKind(value, temporal)
   if (scalar !== 'object') return commonKind(known, scalar, column)
   const isList = Array.isArray(value) || types.isTypedArray(value) || types.isSet(value)
   const isStruct = isRecord(value) && !hasToJson(value)
@@ -70,7 +98,7 @@ export function withNested(known: ColumnKind, value: unknown, column: string, de
   const { children } = kind
   const add = (name: string, child: unknown): void => {
     const before = children.get(name)
-    const after = withNested(before ?? null, child, column, depth + 1)
+    const after = withNested(before ?? null, child, column, temporal, depth + 1)
     if (after !== before) setChild(children, name, after, column)
   }
   if (value instanceof Float32Array || value instanceof Float16Array)
@@ -91,16 +119,28 @@ export function commonKind(known: ColumnKind, kind: ColumnKind, column: string):
   if (typeof known === 'object' && typeof kind === 'object' && known.of === kind.of)
     for (const [name, child] of kind.children)
       setChild(known.children, name, commonKind(known.children.get(name) ?? null, child, column), column)
+  if (isTemporalKind(known) || isTemporalKind(kind)) return withTemporal(known, kind, column)
   if (known === 'text') return kind === 'string' ? kind : 'object'
   if (known === 'whole' && kind === 'bigint') return kind
   const isNumber = (each: ColumnKind): boolean => each === 'whole' || each === 'number' || each === 'float'
   return isNumber(known) && isNumber(kind) ? 'number' : known
 }
 
+/** A `Date` can stand for a day or an instant. Beside anything else, `Temporal` values count as text. */
+function withTemporal(known: ColumnKind, kind: ColumnKind, column: string): ColumnKind {
+  const has = (one: ScalarKind): boolean => known === one || kind === one
+  if (has('wallClock') && has('wallClockNs')) return 'wallClockNs'
+  if (has('instantNs') && (has('instant') || has('date'))) return 'instantNs'
+  if (has('date') && has('instant')) return 'instant'
+  if (has('date') && has('day')) return 'date'
+  return commonKind(isTemporalKind(known) ? 'text' : known, isTemporalKind(kind) ? 'text' : kind, column)
+}
+
 /** Whether a column is not nested, and stores values of this kind. */
 export function holds(column: ColumnKind, kind: ScalarKind | null): boolean {
   if (column === null || kind === null) return true
   if (typeof column !== 'string') return false
+  if (isTemporalKind(kind) && TYPES[column] === 'STRING') return true
   return column === 'object' || TYPES[column] === TYPES[kind] || (column === 'bigint' && kind === 'whole')
 }
 

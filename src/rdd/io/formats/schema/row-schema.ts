@@ -5,12 +5,14 @@ import {
   holds,
   isOpen,
   isRecord,
+  isTemporalKind,
   scalarKind,
   typeOfKind,
   withNested,
   type ColumnKind,
   type ScalarKind,
 } from './column-kinds.ts'
+import { hasTemporalColumns } from './temporal-columns.ts'
 
 export { isRecord }
 
@@ -33,6 +35,8 @@ export interface Inference {
   nested: boolean
   /** Those of `types` that the user has named. */
   declared: readonly string[]
+  /** `Temporal` values may be dates and timestamps. In the plans of 0.8.0, which lack this, they are text. */
+  temporal?: boolean
 }
 
 /**
@@ -57,7 +61,10 @@ export class SchemaInferrer {
     this.#inference = inference
   }
 
-  /** False once a column is nested or has values of several types, so that other partitions may decide how to store them. */
+  /**
+   * False once a column is nested, or has `Temporal` values or values of several types, so that other partitions or the
+   * destination may decide how to store them.
+   */
   get isSimple(): boolean {
     return this.#isSimple
   }
@@ -67,12 +74,13 @@ export class SchemaInferrer {
     this.#hasChanged = false
     if (isRecord(row)) {
       const isNested = this.#inference?.nested === true
+      const temporal = this.#inference?.temporal === true
       const names = this.#lastNames
       const kinds = this.#lastKinds
       let place = 0
       for (const name in row) {
         const value = row[name]
-        const kind = scalarKind(value)
+        const kind = scalarKind(value, temporal)
         const isKnown = names[place] === name && kinds[place] === kind && !(isNested && kind === 'object')
         if (!isKnown && Object.hasOwn(row, name)) {
           this.#addValue(name, value, kind)
@@ -110,11 +118,13 @@ export class SchemaInferrer {
 
   #addValue(name: string, value: unknown, kind: ScalarKind | null): void {
     if (this.#inference === undefined) return this.#addKind(name, kind === 'text' ? 'object' : kind)
-    const { nested, types } = this.#inference
+    const { nested, types, temporal = false } = this.#inference
     if (Object.hasOwn(types, name)) return this.#addKind(name, kind)
     const before = this.#columns.get(name)
-    const after = nested ? withNested(before ?? null, value, name) : commonKind(before ?? null, kind, name)
-    const isSimple = this.#isSimple && holds(after, kind)
+    const after = nested
+      ? withNested(before ?? null, value, name, temporal)
+      : commonKind(before ?? null, kind, name)
+    const isSimple = this.#isSimple && holds(after, kind) && !isTemporalKind(kind)
     this.#hasChanged ||= after !== before || isSimple !== this.#isSimple
     this.#isSimple = isSimple
     this.#columns.set(name, after)
@@ -149,7 +159,9 @@ export function lookAtRows(rows: number, open: readonly string[], inference?: In
         inferrer.add(row)
         sampled++
       }
-      if (sampled >= rows && open.every(name => inferrer.hasKind(name))) break
+      const isEnough = sampled >= rows && open.every(name => inferrer.hasKind(name))
+      // Any later value may have nanoseconds, of which a save warns.
+      if (isEnough && !hasTemporalColumns(inferrer.schema())) break
     }
     yield [inferrer.schema()]
   }

@@ -1,3 +1,4 @@
+import { asDate, isTemporalTime, microsecondsOf } from '../../../../../base/temporal.ts'
 import type { DecimalType } from '../../../../../rows/types/data-type.ts'
 import type { DeclaredScalar } from '../../../../../rows/types/declared-types.ts'
 import { textOf } from '../../json-text.ts'
@@ -131,6 +132,11 @@ function integers(bits: number): LeafEncoder {
 
 function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncoder {
   return (leaf, value) => {
+    if (isTemporalTime(value)) {
+      const fits = acceptsOffset || !('offsetNanoseconds' in value) || value.offsetNanoseconds === 0
+      if (fits) leaf.addInt64(microsecondsOf(value))
+      return fits
+    }
     const {
       ms,
       micros = 0,
@@ -146,6 +152,10 @@ function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncode
 /** NaN unless the value is a time in whole milliseconds. */
 function millisecondsOf(value: unknown): number {
   if (value instanceof Date) return value.getTime()
+  if (isTemporalTime(value)) {
+    const { date, restNs } = asDate(value)
+    return restNs === 0 ? date.getTime() : NaN
+  }
   const { ms, micros } = parseTime(value)
   return micros === 0 ? ms : NaN
 }

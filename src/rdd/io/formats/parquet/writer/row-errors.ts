@@ -1,4 +1,12 @@
-import { isDateOrTimestamp, isNumeric, isScalar, type DataType } from '../../../../../rows/types/data-type.ts'
+import { describeTemporal, isTemporal, isTemporalTime } from '../../../../../base/temporal.ts'
+import { scalarKind, typeOfKind } from '../../schema/column-kinds.ts'
+import {
+  isDateOrTimestamp,
+  isInstant,
+  isNumeric,
+  isScalar,
+  type DataType,
+} from '../../../../../rows/types/data-type.ts'
 import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/declared-types.ts'
 import { abbreviate } from '../../../../task/failed-element.ts'
 import type { Mismatch } from './column-writers.ts'
@@ -76,6 +84,8 @@ function suggestedType(type: DataType, value: unknown): string {
   if (isNumeric(type) && typeof value === 'bigint')
     return BigInt.asIntN(64, value) === value ? 'BIGINT' : 'DECIMAL(38,0)'
   if ((isDateOrTimestamp(type) || type.kind === 'uuid') && typeof value === 'string') return 'VARCHAR'
+  if (isTemporal(value))
+    return isInstant(type) && isTemporalTime(value) ? typeOfKind(scalarKind(value, true)) : 'VARCHAR'
   return listTypeOf(value) ?? 'JSON'
 }
 
@@ -84,6 +94,7 @@ function described(value: unknown): string {
     case 'string':
       return `the text ${JSON.stringify(value.slice(0, 40))}`
     case 'object':
+      if (isTemporal(value)) return `the ${describeTemporal(value)}`
       if (value instanceof Date)
         return Number.isNaN(value.getTime()) ? 'an invalid date' : `the date ${value.toISOString()}`
       return `${Array.isArray(value) ? 'an array' : 'an object'}, ${writtenText(value)?.slice(0, 80) ?? abbreviate(value)},`
