@@ -12,11 +12,11 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { isUtcMidnight } from '../duckdb/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
-import { hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'
+import { hasIgnoredEnding, hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'
 
 /**
  * What DuckDB's casts lose without an error, how to check a value for it, and what each way of converting does about it.
- * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for the `century`.
+ * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for `century` and `endingOfTime`.
  */
 
 /**
@@ -182,11 +182,11 @@ export const LOSSES = {
   /** '… 10:00:00 PM' → 10:00:00. The other ways fail in `castOperand`. */
   endingOfTime: {
     applies: fromText(to => to.kind === 'timestamp'),
-    occurs: ({ value }) => matches(value, IGNORED_ENDING),
+    occurs: ({ value }) => hasIgnoredEnding(value),
     pattern: IGNORED_ENDING,
     ways: { comparison: 'refuse' },
     reasons: {
-      comparison: 'loses what follows its time: omit that, or cast the text to TIMESTAMPTZ for an instant',
+      comparison: 'would lose what follows its time: parse it with strptime(), or cast it to TIMESTAMPTZ',
     },
   },
 

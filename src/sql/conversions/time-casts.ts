@@ -48,19 +48,26 @@ function withoutNanoseconds(value: string, from: DataType): string {
 
 function textOperand(text: string, to: DataType): string {
   const cut = (pattern: string): string => String.raw`regexp_replace(${text}, ${literal(pattern)}, '\1')`
-  const has = (pattern: RegExp): string => `regexp_matches(${text}, ${literal(pattern.source)})`
-  // LIKE settles most values, for much less than a pattern costs.
   if (to.kind === 'date')
     return `(CASE WHEN ${text} LIKE '____-__-__' THEN ${text} ELSE ${cut(DAY_AND_MORE)} END)`
   if (to.kind !== 'timestamp') return text
   // The cast refuses further words.
   const cases = [
-    `WHEN (${text} LIKE '%:% %' OR ${text} NOT LIKE '%:%:%') AND ${has(IGNORED_ENDING)} THEN ${text} || ' (unexpected ending)'`,
+    `WHEN ${hasIgnoredEnding(text)} THEN ${text} || ' (unexpected ending)'`,
   ]
   if (to.unit === 'ns') {
     const inUtc = `make_timestamp_ns(epoch_ns(TRY_CAST(${text} AS TIMESTAMPTZ_NS)))`
-    cases.push(`WHEN ${has(OFFSET)} THEN coalesce(CAST(${inUtc} AS VARCHAR), ${text})`)
+    cases.push(`WHEN ${matches(text, OFFSET)} THEN coalesce(CAST(${inUtc} AS VARCHAR), ${text})`)
   } else if (to.unit !== 'us')
     cases.push(`WHEN contains(${text}, '23:59:59.') THEN ${cut(END_OF_DAY[to.unit])}`)
   return `(CASE ${cases.join(' ')} ELSE ${text} END)`
+}
+
+/** LIKE settles most values, for much less than the pattern costs. */
+export function hasIgnoredEnding(text: string): string {
+  return `(${text} LIKE '%:% %' OR ${text} NOT LIKE '%:%:%') AND ${matches(text, IGNORED_ENDING)}`
+}
+
+function matches(text: string, pattern: RegExp): string {
+  return `regexp_matches(${text}, ${literal(pattern.source)})`
 }

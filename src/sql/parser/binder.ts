@@ -154,6 +154,7 @@ const UNUSED_FIELDS = /,"(?:query_location":\d+|is_implicit":\w+|limit_type":"RO
 
 /** @param json What DuckDB has parsed the text to. @throws SQL_INVALID */
 function treeOf(sql: string, json: string): Query | undefined {
+  if (json === '') throw sqlInvalid(`a constant such as b'01' is not supported: write '01'::BIT`)
   // Infinity (from 1e400) is not valid JSON.
   const plain = json.replaceAll(UNUSED_FIELDS, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
   const answer = JSON.parse(plain, INEXACT_NUMBER.test(plain) ? keepingDigits : undefined) as Parsed

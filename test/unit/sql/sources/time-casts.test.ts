@@ -149,18 +149,18 @@ test("a DataFrame's casts of texts keep days and offsets", async () => {
     .toDF()
     .select(({ day, time, end, late }) => ({
       day: day.tryCast('DATE').cast('VARCHAR'),
-      time: time.cast('TIMESTAMP_NS').cast('VARCHAR'),
+      time: time.cast('TIMESTAMP').cast('VARCHAR'),
       end: end.parseDate('%Y-%m-%d %H:%M:%S.%n').cast('VARCHAR'),
       late: late.tryCast('TIMESTAMP'),
     }))
     .first()
-  expect(row).toEqual({ day: '2024-01-02', time: IN_UTC, end: '2024-12-31', late: null })
+  expect(row).toEqual({ day: '2024-01-02', time: IN_UTC.slice(0, 19), end: '2024-12-31', late: null })
 })
 
 test.each([
   ['TIMESTAMP', `'${LAST_NANOSECOND}'::TIMESTAMP_NS`],
   ['DATE', `'${LAST_NANOSECOND}'::TIMESTAMP_NS`],
-  ['TIMESTAMP_NTZ', `'2024-01-02 10:00:00 PM'`],
+  ['TIMESTAMP', `'2024-01-02 10:00:00 PM'`],
 ])('a column of the type %s refuses %s', async (type, value) => {
   await using mesh = meshOf({})
   await mesh.execute(`create table t (v ${type})`)
