@@ -1,5 +1,6 @@
 // Plain JavaScript on purpose: an older Node must be able to read this file and say what it needs.
-const NEEDED = [24, 12]
+// Up to 26.12.0, JSON.parse can return the wrong name for a key with an escape.
+const NEEDED = [26, 13]
 
 /** An error that names the version of Node that is missing; undefined when this one will do. */
 exports.nodeTooOld = function nodeTooOld() {

@@ -20,7 +20,7 @@ jobs:
     # `.ci/run` installs Debian's packages as root, and some tests create network namespaces and mounts. An init process
     # must reap the detached peers that tests kill.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm test
 
@@ -60,7 +60,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci && npm pack && mv shoal-*.tgz shoal.tgz
       - uses: actions/upload-artifact@v4
         with:
@@ -78,7 +78,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v5
         with:
           name: package
@@ -93,7 +93,7 @@ jobs:
       - name: Start a peer, and invite the client
         shell: wsl-bash {0}
         run: |
-          npm install --prefix /opt/peer node@24 ./shoal.tgz
+          npm install --prefix /opt/peer node@26 ./shoal.tgz
           export PATH="/opt/peer/node_modules/.bin:$PATH"
           shoal up --dir /opt/peer --listen 0.0.0.0
           (cd /opt/peer && shoal invite --address 127.0.0.1:4001 --json) > invitation.json

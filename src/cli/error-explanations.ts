@@ -141,7 +141,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'An option, argument or environment variable is unknown or has an invalid value.',
     'Correct it. The message says what is allowed.',
   ),
-  NODE_TOO_OLD: explain('This version of Node.js is too old for Shoal.', 'Install Node.js 24.12 or newer.'),
+  NODE_TOO_OLD: explain('This version of Node.js is too old for Shoal.', 'Install Node.js 26.13 or newer.'),
   PLATFORM_UNSUPPORTED: explain(
     'Shoal needs Node as its runtime, cannot be bundled, and needs a flag under Jest. Peers run on Linux and macOS only.',
     'Follow the message. On Windows, run peers in WSL, or join a mesh with `shoal join CODE --client`.',

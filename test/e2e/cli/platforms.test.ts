@@ -140,6 +140,6 @@ test.for(['demo', 'test'])('npm run %s tells an older Node which version it need
   // Were the check missing, --help would keep the tests from starting themselves.
   const options = { cwd: ROOT, env: { NODE_OPTIONS: preloading(oldNode) } }
   expect(await failureOf('sh', ['-c', `${scripts[name]} --help`], options)).toMatch(
-    /^error NODE_TOO_OLD: shoal needs Node 24\.12 or newer; this is Node 20\.20\.2\.\n/,
+    /^error NODE_TOO_OLD: shoal needs Node 26\.13 or newer; this is Node 20\.20\.2\.\n/,
   )
 })

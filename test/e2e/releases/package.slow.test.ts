@@ -20,7 +20,7 @@ const PATH = `${join(MODULES, '.bin')}${delimiter}${process.env['PATH']}`
 const OLD_NODE =
   'data:text/javascript,' +
   encodeURIComponent(`
-  Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '22.9.0' } })
+  Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.21.0' } })
 `)
 const readJson = async (...path: string[]) => JSON.parse(await readFile(join(...path), 'utf8'))
 const { packages: TESTED } = await readJson(ROOT, 'package-lock.json')
@@ -245,7 +245,7 @@ test('bin/library.js has the same exports as src/index.ts', async () => {
 })
 
 test('the command and the library both tell an older Node which version they need', async () => {
-  const text = 'shoal needs Node 24.12 or newer; this is Node 22.9.0.'
+  const text = 'shoal needs Node 26.13 or newer; this is Node 24.21.0.'
   const asOld = async (...args: string[]): Promise<string> => {
     const failed = run(process.execPath, ['--import', OLD_NODE, ...args], { cwd: ROOT })
     return await failed.then(
