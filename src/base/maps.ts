@@ -1,14 +1,3 @@
-/** The value of a key, which is made and stored if it is absent. Node 24 lacks `Map.getOrInsertComputed`. */
-export function getOrInsert<Key, Value>(
-  map: { get(key: Key): Value | undefined; set(key: Key, value: NoInfer<Value>): unknown },
-  key: Key,
-  make: () => NoInfer<Value>,
-): Value {
-  let value = map.get(key)
-  if (value === undefined) map.set(key, (value = make()))
-  return value
-}
-
 /** Stores the entry as the newest of a bounded map. Beyond `sizeMax` entries, the oldest is evicted. */
 export function setBounded<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, sizeMax: number): void {
   map.delete(key)

@@ -1,4 +1,4 @@
-import { getOrInsert, raceAbort, ShoalError, toWire, type ErrorCode } from '../base/index.ts'
+import { raceAbort, ShoalError, toWire, type ErrorCode } from '../base/index.ts'
 import { KeptConnection, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
 import type { SqlOptions, StatementResult } from '../sql/client.ts'
@@ -139,7 +139,7 @@ export class QueryScope {
   }
 
   #report(input: QueryInput): Promise<void> {
-    return getOrInsert(this.#inputs, JSON.stringify(input), () => {
+    return this.#inputs.getOrInsertComputed(JSON.stringify(input), () => {
       this.#send({ type: 'input', input })
       return new Promise<void>(resolve => void this.#unrecorded.push(resolve))
     })

@@ -1,5 +1,4 @@
 import { basename } from 'node:path'
-import { getOrInsert } from '../../base/maps.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { ClosureLinks, FunctionNode, Node, Value as GraphValue } from '../closure-graph.ts'
 import { PLAIN_VALUE } from '../shared-handle.ts'
@@ -74,7 +73,7 @@ export class CapturedValues {
 
   #expose(values: Values, isInPure = this.#interpreter.heap.isInPure): void {
     const { heap } = this.#interpreter
-    const exposed = getOrInsert(this.#exposed, isInPure, () => [])
+    const exposed = this.#exposed.getOrInsertComputed(isInPure, () => [])
     exposed.push(...values)
     const wasInPure = heap.isInPure
     heap.isInPure = isInPure
@@ -119,7 +118,7 @@ export class CapturedValues {
 
   #handle({ what, of }: Node & { kind: 'shared' }, id: number): Value {
     if (what === 'broadcast')
-      return isPlainValue(of) ? getOrInsert(this.#values, id, () => ({ kind: what })) : UNKNOWN
+      return isPlainValue(of) ? this.#values.getOrInsertComputed(id, () => ({ kind: what })) : UNKNOWN
     const handle: Handle = { kind: what }
     this.#values.set(id, handle)
     const custom = of.kind === 'node' ? this.#nodes[of.id] : undefined
@@ -170,7 +169,7 @@ export class CapturedValues {
       return [heap.data]
     }
     // A record may also be captured by itself, and be changed through the collection.
-    this.#expose([...new Set(records.map(({ id }) => getOrInsert(this.#values, id, () => UNKNOWN)))])
+    this.#expose([...new Set(records.map(({ id }) => this.#values.getOrInsertComputed(id, () => UNKNOWN)))])
     return [UNKNOWN]
   }
 

@@ -1,5 +1,4 @@
 import { invariant } from '../../base/index.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import type { Primitive } from '../closure-graph.ts'
 import { ANY, isIndex, readerKey, REORDERED, wholeFor, type Key } from './need.ts'
 import {
@@ -102,7 +101,7 @@ export class Heap {
   }
 
   constant(value: Primitive): Constant {
-    return getOrInsert(this.#constants, value, () => ({ kind: 'constant', value }))
+    return this.#constants.getOrInsertComputed(value, () => ({ kind: 'constant', value }))
   }
 
   add(cell: Cell, values: Iterable<Value>): void {
@@ -113,7 +112,7 @@ export class Heap {
 
   /** @param name Distinguishes several containers of one site. */
   container(site: Site, type: Container['type'], elements: Values = [], name: string = type): Container {
-    const container = getOrInsert(site.containers, name, () => newContainer(type))
+    const container = site.containers.getOrInsertComputed(name, () => newContainer(type))
     this.add(container.others, elements)
     return container
   }
@@ -175,7 +174,10 @@ export class Heap {
   put(container: Container, key: Key, values: Values): void {
     const { type, fields, others } = container
     const isPlain = type === 'object' || (type === 'array' && isIndex(key))
-    this.add(isPlain && typeof key === 'string' ? getOrInsert(fields, key, () => new Set()) : others, values)
+    this.add(
+      isPlain && typeof key === 'string' ? fields.getOrInsertComputed(key, () => new Set()) : others,
+      values,
+    )
     // An unknown key may be `__proto__`, or a symbol that makes the container iterable.
     if (key === ANY && type === 'object') this.release(values)
     const mayBeMethod =
@@ -313,7 +315,7 @@ export class Heap {
       this.#readWhole(parent)
       return this.data
     }
-    return getOrInsert(parent.children, key, () => ({
+    return parent.children.getOrInsertComputed(key, () => ({
       kind: 'input',
       from: { parent, key },
       children: new Map(),

@@ -8,7 +8,6 @@ import type {
   Property,
   AssignmentProperty,
 } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import { childrenOf } from '../syntax/simple-syntax.ts'
 import type { Heap } from './heap.ts'
 import { argumentsOf, Library } from './library.ts'
@@ -99,7 +98,7 @@ export class Interpreter {
     if (active.length > CALL_DEPTH_MAX) throw new Unsupported()
     // A recursive call adds its arguments to the running frame, which the next pass sees.
     const recursive = active.find(frame => frame.closure === closure)
-    const frame = recursive ?? getOrInsert(site.calls, closure, () => newFrame(closure))
+    const frame = recursive ?? site.calls.getOrInsertComputed(closure, () => newFrame(closure))
     const { syntax } = closure.code()
     const { missing, reader } = heap
     if (recursive === undefined) {
@@ -317,7 +316,7 @@ export class Interpreter {
       const { syntax } = owner.closure.code()
       // Only `arguments` has no declaration.
       if (syntax.start <= start && end <= syntax.end && variable.defs.length > 0)
-        return getOrInsert(owner.variables, variable, () => new Set())
+        return owner.variables.getOrInsertComputed(variable, () => new Set())
     }
     throw new Unsupported()
   }
@@ -446,7 +445,7 @@ export class Interpreter {
 }
 
 export function siteOf(node: AnyNode, frame: Frame): Site {
-  return getOrInsert(frame.sites, node, newSite)
+  return frame.sites.getOrInsertComputed(node, newSite)
 }
 
 function newFrame(closure: Closure): Frame {

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { FUNCTIONS, GLOBALS, METHODS, REFLECTION } from './built-ins.ts'
 import type { Heap } from './heap.ts'
 import { ANY } from './need.ts'
@@ -39,7 +38,7 @@ export class Library {
     const value = path.reduce<unknown>((holder, key) => Reflect.get(Object(holder), key), globalThis)
     if (typeof value === 'number' || value === undefined) return [this.#heap.constant(value)]
     const name = path.join('.')
-    return [getOrInsert(this.#builtins, name, (): Builtin => ({ kind: 'builtin', name }))]
+    return [this.#builtins.getOrInsertComputed(name, (): Builtin => ({ kind: 'builtin', name }))]
   }
 
   /** @param name As in 'Math.max' or 'new Map'. */

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { getOrInsert, hasCode, type ShoalError } from '../../base/index.ts'
+import { hasCode, type ShoalError } from '../../base/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
 import { CaptureCursor, type Position } from './capture-cursor.ts'
@@ -224,7 +224,7 @@ class Capturer {
   #named(value: unknown, key: object): Value | undefined {
     const name = this.#nameOf?.(value)
     if (name === undefined || (typeof value === 'function' && this.#classes?.has(value))) return undefined
-    const id = getOrInsert(this.#ids, key, () => this.#nodes.length)
+    const id = this.#ids.getOrInsertComputed(key, () => this.#nodes.length)
     this.#nodes[id] ??= 'from' in name ? { kind: 'imported', ...name } : this.#packaged(name, value)
     return { kind: 'node', id }
   }

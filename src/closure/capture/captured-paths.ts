@@ -2,7 +2,6 @@ import { isAbsolute, parse, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { types } from 'node:util'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { inspector, scriptFile, type InspectedLocation } from '../function-inspector.ts'
 import { moduleOfScript, OwnModule } from '../program/own-modules.ts'
 import { describePath, pathUsesIn, type PathUse } from '../program/path-uses.ts'
@@ -36,12 +35,14 @@ function topOf(path: string): string | undefined {
 /** The warnings about a function's paths, by path. */
 export function pathWarnings(fn: Function, location: InspectedLocation): [path: string, warning: string][] {
   const text = textOf(fn)
-  const known = getOrInsert(usesByScript, location.scriptId, () => new Map<string, PathUse[]>())
-  return getOrInsert(known, text, () => usesOf(text, location)).map(use => [
-    use.path,
-    `${describePath(use)} is on the program's machine, and does not travel with the function; read it in the program ` +
-      'and capture or broadcast() its content, or name it in runtimeEnv.files and use its relative path',
-  ])
+  const known = usesByScript.getOrInsertComputed(location.scriptId, () => new Map<string, PathUse[]>())
+  return known
+    .getOrInsertComputed(text, () => usesOf(text, location))
+    .map(use => [
+      use.path,
+      `${describePath(use)} is on the program's machine, and does not travel with the function; read it in the program ` +
+        'and capture or broadcast() its content, or name it in runtimeEnv.files and use its relative path',
+    ])
 }
 
 function usesOf(text: string, location: InspectedLocation): PathUse[] {

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { EnvironmentRead, Node } from '../closure-graph.ts'
 import { mentionsIn, type Mention } from '../syntax/mentions.ts'
 import { functionProgram, type FunctionSource } from '../syntax/function-source.ts'
@@ -12,7 +11,7 @@ const mentions = new WeakMap<FunctionSource, Mention[]>()
 /** The environment variables that a function reads through one of its free variables. */
 export function variablesRead(source: FunctionSource, name: string, value: unknown): string[] {
   if (value !== process.env && !/\benv\b/.test(source.text)) return []
-  const all = getOrInsert(mentions, source, () => mentionsIn(functionProgram(source)))
+  const all = mentions.getOrInsertComputed(source, () => mentionsIn(functionProgram(source)))
   return all.flatMap(mention => (mention.name === name ? variableAt(value, mention) : []))
 }
 
@@ -72,7 +71,7 @@ export function environmentWarnings(reads: readonly EnvironmentRead[], envVars: 
   return reads
     .filter(({ name }) => name !== 'TZ' && Object.hasOwn(process.env, name) && !Object.hasOwn(envVars, name))
     .map(({ name, place }) => {
-      getOrInsert(warned, envVars, () => new Set()).add(name)
+      warned.getOrInsertComputed(envVars, () => new Set()).add(name)
       return `${place === '' ? '' : `${place}: `}process.env.${name} is set in the program, but is not sent to tasks; name it in runtimeEnv.envVars`
     })
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { ClosureLinks } from '../closure-graph.ts'
 import { sharedVariables, type VariableSite } from './variable-identity.ts'
 
@@ -38,7 +37,7 @@ export function linkClosures(traces: readonly CaptureTrace[]): (ClosureLinks | u
   for (const trace of traces) for (const [value, holder] of trace.holders) addHolder(holders, value, holder)
   const isStateful = new Set(traces.flatMap(({ stateful }) => [...stateful]))
   const keys = new Map<object, number>()
-  const keyOf = (value: object): number => getOrInsert(keys, value, () => keys.size)
+  const keyOf = (value: object): number => keys.getOrInsertComputed(value, () => keys.size)
   const variableOf = new Map(
     sharedVariables(traces.flatMap(({ variables }) => variables)).flatMap(uses =>
       uses.map(use => [use, uses]),

@@ -3,7 +3,6 @@ import { isAbsolute, join, resolve } from 'node:path'
 import { types } from 'node:util'
 import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { isCopiedByMember } from '../imported-values.ts'
 import { covers } from '../program/path-uses.ts'
 import { stringOf } from '../syntax/data-files.ts'
@@ -45,7 +44,7 @@ export function relativePathWarnings(
   captured: ReadonlyMap<string, unknown>,
   patterns: readonly string[],
 ): [path: string, warning: string][] {
-  const { calls, variables } = getOrInsert(analyses, source, () => analyse(source))
+  const { calls, variables } = analyses.getOrInsertComputed(source, () => analyse(source))
   const evaluate = (node: AnyNode | null | undefined, steps = 0): unknown => {
     if (!node || steps > STEPS_MAX) return undefined
     const inner = (each: AnyNode | null | undefined): unknown => evaluate(each, steps + 1)

@@ -1,5 +1,4 @@
 import type { AnyNode, Function as FunctionNode } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import { COMPILER_HELPERS } from '../syntax/decorator-helpers.ts'
@@ -100,8 +99,8 @@ export class ClassFlow {
   }
 
   #isNew(node: AnyNode, question: string): boolean {
-    const ofSite = getOrInsert(this.#seen, this.#site?.mention, () => new Map<AnyNode, Set<string>>())
-    const asked = getOrInsert(ofSite, node, () => new Set<string>())
+    const ofSite = this.#seen.getOrInsertComputed(this.#site?.mention, () => new Map<AnyNode, Set<string>>())
+    const asked = ofSite.getOrInsertComputed(node, () => new Set<string>())
     return asked.size !== asked.add(question).size
   }
 

@@ -1,5 +1,4 @@
 import type { AnyNode } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
@@ -53,7 +52,7 @@ export class ModuleTree {
         if (resolved) this.#variables.set(identifier, resolved)
       // A class declares its name twice. The outer variable comes first.
       for (const variable of set.values())
-        for (const { name } of variable.defs) getOrInsert(this.#variables, name, () => variable)
+        for (const { name } of variable.defs) this.#variables.getOrInsertComputed(name, () => variable)
     }
   }
 

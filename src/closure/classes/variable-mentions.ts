@@ -1,5 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
-
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
@@ -27,7 +25,7 @@ function indexOf(module: OwnModule): Map<TopLevelVariable, VariableMention[]> {
   for (const mention of module.syntax.mentions) {
     const origin = originOf(module, mention)
     if (origin?.kind === 'variable')
-      getOrInsert(index, origin.variable, () => []).push({ module, mention, members: origin.members })
+      index.getOrInsertComputed(origin.variable, () => []).push({ module, mention, members: origin.members })
   }
   // A later cell may redeclare a name.
   if (module.format !== 'cell') known.set(module, index)

@@ -1,4 +1,4 @@
-import { getOrInsert, hasCode } from '../../base/index.ts'
+import { hasCode } from '../../base/index.ts'
 import { declaredPrototype } from '../../rows/index.ts'
 import { buildFunction, withCells, type Assign, type Cell } from './build-function.ts'
 import { resolveReference } from '../builtin-references.ts'
@@ -343,7 +343,7 @@ class Deserializer {
       assign(this.#built.get(value.id))
       return
     }
-    getOrInsert(this.#waiting, value.id, () => []).push(assign)
+    this.#waiting.getOrInsertComputed(value.id, () => []).push(assign)
   }
 
   #fillFunction(made: Function, node: FunctionNode): void {

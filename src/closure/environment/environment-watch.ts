@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect, types } from 'node:util'
-import { getOrInsert } from '../../base/maps.ts'
 import { RecentValues } from './recent-values.ts'
 
 /**
@@ -70,7 +69,7 @@ function intercept(holder: object, key: string, substitute: (original: object) =
   }
   let value: object = Reflect.get(holder, key)
   const get = (): object =>
-    observer() === undefined || Object(value) !== value ? value : getOrInsert(views, value, makeView)
+    observer() === undefined || Object(value) !== value ? value : views.getOrInsertComputed(value, makeView)
   const makeView = (): object => {
     const view = substitute(value)
     originals.set(view, value)

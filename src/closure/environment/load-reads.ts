@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { inspector } from '../function-inspector.ts'
 import { findPackage, packagesOf, realPath } from '../packages/package-files.ts'
 import { ModuleSyntax } from '../syntax/module-syntax.ts'
@@ -28,12 +27,12 @@ const require = createRequire(import.meta.url)
 
 /** The variables of this process that a package or one of its dependencies has read while loading. */
 export function readWhileLoading(root: string): string[] {
-  const known = getOrInsert(packages, root, () => ({ files: filesOf(root), isRead: new Map() }))
+  const known = packages.getOrInsertComputed(root, () => ({ files: filesOf(root), isRead: new Map() }))
   if (known.files.length === 0) return []
   const isRead = (name: string): boolean =>
     !isExemptVariable(name) &&
     known.files.some(file => hasWord(file.text, name) && (file.names ??= namesIn(file.text)).has(name))
-  return Object.keys(process.env).filter(name => getOrInsert(known.isRead, name, () => isRead(name)))
+  return Object.keys(process.env).filter(name => known.isRead.getOrInsertComputed(name, () => isRead(name)))
 }
 
 function filesOf(root: string): PackageFile[] {
@@ -48,7 +47,7 @@ function filesOf(root: string): PackageFile[] {
   const loaded = new Set([...Object.keys(require.cache), ...inspector().loadedFiles()])
   return [...loaded]
     .filter(file => /\.[cm]?js$/.test(file) && roots.has(packagesOf(file).at(-1)?.root ?? ''))
-    .flatMap(file => getOrInsert(files, file, () => fileAt(file)))
+    .flatMap(file => files.getOrInsertComputed(file, () => fileAt(file)))
 }
 
 function dependencyNames(root: string): string[] {

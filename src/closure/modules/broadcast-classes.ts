@@ -1,5 +1,4 @@
 import type { AnyNode } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import { isStandardGlobal } from '../builtin-references.ts'
 import { isClass, ownClass } from '../classes/own-class.ts'
 import type { CapturedJob } from './job-modules.ts'
@@ -51,5 +50,5 @@ function testsClass(fn: Function): boolean {
       !(node.right.type === 'Identifier' && isStandardGlobal(node.right.name))) ||
     childrenOf(node).some(tests)
   const source = functionSource(textOf(fn))
-  return getOrInsert(classTests, source, () => tests(functionProgram(source)))
+  return classTests.getOrInsertComputed(source, () => tests(functionProgram(source)))
 }

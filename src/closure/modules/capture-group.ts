@@ -1,6 +1,5 @@
 import { basename } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import {
   tryCapture,
   type CaptureOptions,
@@ -80,7 +79,7 @@ export class CaptureGroup {
 
   /** Makes workers run a module that defines or registers a class. */
   runForClass(module: OwnModule, name: string): void {
-    const names = getOrInsert(this.classModules, module, () => new Set())
+    const names = this.classModules.getOrInsertComputed(module, () => new Set())
     if (!names.has(name)) this.reach.version++
     names.add(name)
   }

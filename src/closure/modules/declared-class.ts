@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { tryCapture, type CaptureOptions, type NameOf, type TracedClosure } from '../capture/capture.ts'
 import { linkClosures } from '../capture/link-closures.ts'
 import type { CapturedClosure } from '../closure-graph.ts'
@@ -30,7 +29,7 @@ export function captureDeclared(
   }
   const copy = captured(() => undefined)
   const sent = copy.trace.functions.some(resultClassName) ? captured(resultClassName) : copy
-  getOrInsert(sentClosures, options.classes, () => new Map()).set(type, sent)
+  sentClosures.getOrInsertComputed(options.classes, () => new Map()).set(type, sent)
   return { copy, sent }
 }
 

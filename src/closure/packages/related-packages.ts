@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { findPackage, readManifest, realPath } from './package-files.ts'
 
 const trees = new Map<string, ReadonlySet<string>>()
@@ -15,7 +14,7 @@ export function areRelated(root: string, other: string): boolean {
 }
 
 function namesIn(root: string): ReadonlySet<string> {
-  return getOrInsert(trees, root, () => {
+  return trees.getOrInsertComputed(root, () => {
     const names = new Set<string>()
     const roots = new Set([root])
     for (const each of roots) {

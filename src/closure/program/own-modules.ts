@@ -3,7 +3,6 @@ import { createRequire, isBuiltin, registerHooks } from 'node:module'
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { inspector, scriptFile, type InspectedLocation } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
 import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
@@ -169,7 +168,7 @@ export function ownModules(): OwnModule[] {
 }
 
 function add(url: string, format: ModuleFormat, read: () => string): OwnModule {
-  return getOrInsert(modules, url, () => new OwnModule(url, format, read))
+  return modules.getOrInsertComputed(url, () => new OwnModule(url, format, read))
 }
 
 function readScripts(): void {

@@ -2,7 +2,6 @@ import { dirname, matchesGlob, normalize, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { AnyNode, CallExpression, Identifier, NewExpression } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { ownPathIn, stringOf } from '../syntax/data-files.ts'
 import { keyOf, type Range } from '../syntax/mentions.ts'
 import { scopesOf, type Variable } from '../syntax/scopes.ts'
@@ -40,7 +39,7 @@ export function pathUsesIn(module: OwnModule, range: Range): PathUse[] {
 }
 
 function pathsOf(module: OwnModule): ModulePaths {
-  return getOrInsert(analyses, module, () => new ModulePaths(module))
+  return analyses.getOrInsertComputed(module, () => new ModulePaths(module))
 }
 
 /** Evaluates path expressions from their syntax, through variables, imports and helpers of one expression. */

@@ -1,6 +1,5 @@
 import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode } from '../closure-graph.ts'
 import { functionSource } from './function-source.ts'
@@ -30,7 +29,7 @@ export function completedAfterYield(closure: Uint8Array): string | undefined {
 }
 
 function objectUseOf(closure: Uint8Array): ObjectUse {
-  return getOrInsert(objectUses, closure, () => {
+  return objectUses.getOrInsertComputed(closure, () => {
     const program = programOf(closure)
     const mayReuse = program === undefined || reusesObjects(program)
     return { mayReuse, completedLate: program && mayReuse ? changedAfterYield(program) : undefined }

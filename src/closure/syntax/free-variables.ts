@@ -1,5 +1,4 @@
 import type { AnyNode, Class, Expression, Identifier, Program } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import { mutationsBy, type Mutation } from './mutations.ts'
 import { scopesOf, type Reference } from './scopes.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
@@ -209,7 +208,7 @@ class Walker {
       if (!context.ownThis) this.#obstacle('arguments')
       return undefined
     }
-    return getOrInsert(this.result.uses, name, () => ({
+    return this.result.uses.getOrInsertComputed(name, () => ({
       members: new Set(),
       paths: [],
       whole: false,

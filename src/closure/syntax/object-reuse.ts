@@ -1,5 +1,4 @@
 import type { AnyNode } from 'acorn'
-import { getOrInsert } from '../../base/maps.ts'
 import { memberName, namesOf } from './simple-syntax.ts'
 import { changedBy, loopsAround, pathOf, sitesOf, type Site } from './sites.ts'
 
@@ -27,7 +26,7 @@ export function reusesObjects(program: AnyNode): boolean {
     const path = pathOf(changedBy(change))
     if (path === undefined) return false
     const [variable = '', ...properties] = path
-    const own = getOrInsert(indexes, change.owner, () => indexOf(sitesByOwner.get(change.owner)!))
+    const own = indexes.getOrInsertComputed(change.owner, () => indexOf(sitesByOwner.get(change.owner)!))
     const declaration = own.declarations.get(variable)?.findLast(site => site.node.start < change.node.start)
     // Without a generator, only the variables of an outer function last from one row to the next.
     if (all.yields.length === 0) return declaration === undefined && handsOn(own, path)
@@ -42,7 +41,7 @@ export function reusesObjects(program: AnyNode): boolean {
 function indexOf(sites: readonly Site[]): SiteIndex {
   const index: SiteIndex = { declarations: new Map(), handedOn: new Set(), yields: [] }
   for (const site of sites) {
-    for (const name of declaredBy(site)) getOrInsert(index.declarations, name, () => []).push(site)
+    for (const name of declaredBy(site)) index.declarations.getOrInsertComputed(name, () => []).push(site)
     const path = isValue(site) ? pathOf(site.node) : undefined
     if (path !== undefined) index.handedOn.add(path.join('.'))
     if (site.node.type === 'YieldExpression') index.yields.push(site.node.start)

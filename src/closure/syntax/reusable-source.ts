@@ -1,6 +1,6 @@
 import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
-import { getOrInsert, setBounded } from '../../base/maps.ts'
+import { setBounded } from '../../base/maps.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode } from '../closure-graph.ts'
 import { childrenOf, parseProgram } from './simple-syntax.ts'
@@ -18,7 +18,7 @@ const constructs = new Map<string, boolean>()
  * closure, and code that has seen those of several copies is slower than new code.
  */
 export function reusableSource(closure: Uint8Array): string | undefined {
-  return getOrInsert(sources, closure, () => {
+  return sources.getOrInsertComputed(closure, () => {
     // Deserialization reports a damaged closure.
     const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []
     const functions = nodes.filter(node => node.kind === 'function')

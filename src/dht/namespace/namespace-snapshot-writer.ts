@@ -1,5 +1,4 @@
 import type { PeerId } from '../../base/index.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import type { HolderGroup } from './tree/holder-groups.ts'
 import {
   idOf,
@@ -40,7 +39,7 @@ class Positions<Value> {
   readonly #positions = new Map<Value, number>()
 
   of(value: Value): number {
-    return getOrInsert(this.#positions, value, () => this.#positions.size)
+    return this.#positions.getOrInsertComputed(value, () => this.#positions.size)
   }
 
   /** Includes the values added during iteration. */

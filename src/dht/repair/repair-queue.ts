@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/index.ts'
 import type { Limit } from './stream-limits.ts'
 
 /** What delays the copies and checks that the scan of a slot could not start. */
@@ -138,7 +137,8 @@ class Lane {
       line?.delete(slot)
       if (line?.size === 0) this.#lines.delete(limit)
     }
-    for (const limit of delays.limits) getOrInsert(this.#lines, limit, () => new Set<number>()).add(slot)
+    for (const limit of delays.limits)
+      this.#lines.getOrInsertComputed(limit, () => new Set<number>()).add(slot)
     this.#retryAtMs = Math.min(this.#retryAtMs, delays.retryAtMs)
     if (delays.limits.size > 0 || delays.retryAtMs < Infinity) this.#delayed.set(slot, delays)
     else this.#delayed.delete(slot)

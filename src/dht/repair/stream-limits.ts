@@ -1,4 +1,4 @@
-import { getOrInsert, invariant, type PeerId } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../base/index.ts'
 
 /** A bound on concurrent copies or checks, for which a slot can wait. */
 export interface Limit {
@@ -23,7 +23,7 @@ export class StreamLimits {
 
   /** Always the same object for a peer. It has room only while the whole mesh has, too. */
   of(peer: PeerId): Limit & { count: number } {
-    return getOrInsert(this.#peers, peer, () => {
+    return this.#peers.getOrInsertComputed(peer, () => {
       const limit = {
         count: 0,
         hasRoom: (): boolean => limit.count < this.#perPeerMax && this.#total < this.#totalMax,

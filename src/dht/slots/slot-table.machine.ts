@@ -1,5 +1,4 @@
 import {
-  getOrInsert,
   invariant,
   ShoalError,
   toWire,
@@ -57,7 +56,7 @@ export function slotBatch(changes: readonly SlotChange[]): SlotBatch {
   const rows = changes.map(change => {
     const row = [change.slot, change.epoch]
     for (const owner of change.owners) {
-      const position = getOrInsert(positions, owner, () => positions.size)
+      const position = positions.getOrInsertComputed(owner, () => positions.size)
       row.push(position)
     }
     return row
@@ -168,7 +167,7 @@ export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView 
     const positions = new Map<PeerId, number>()
     const encode = (list: readonly PeerId[]): number[] =>
       list.map(peer => {
-        return getOrInsert(positions, peer, () => positions.size)
+        return positions.getOrInsertComputed(peer, () => positions.size)
       })
     const rows = this.#rows.map(row => [
       row.epoch,

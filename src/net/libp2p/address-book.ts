@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import { CODE_P2P, multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { getOrInsert, ShoalError, type PeerId } from '../../base/index.ts'
+import { ShoalError, type PeerId } from '../../base/index.ts'
 import { asMultiaddr, isLoopback } from '../address-text.ts'
 import { textOf } from '../security/secret-file.ts'
 
@@ -87,7 +87,7 @@ export class AddressBook {
   }
 
   #entry(peer: PeerId): Entry {
-    return getOrInsert(this.#entries, peer, () => ({ addresses: new Set<string>() }))
+    return this.#entries.getOrInsertComputed(peer, () => ({ addresses: new Set<string>() }))
   }
 }
 

@@ -2,7 +2,7 @@ import { existsSync, type Stats } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
 import { dirname, isAbsolute, join, posix, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { getOrInsert, hasCode, ShoalError } from '../../base/index.ts'
+import { hasCode, ShoalError } from '../../base/index.ts'
 import { isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
 import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
 import {
@@ -124,7 +124,7 @@ function leavingOutSecrets(source: string, onSecret: (path: string) => void): (p
   const isSecret = secretsBelow(source)
   const known = new Map([[source, false]])
   const isLeftOut = (path: string): boolean =>
-    getOrInsert(known, path, () => {
+    known.getOrInsertComputed(path, () => {
       if (dirname(path) === path) return false
       if (isLeftOut(dirname(path))) return true
       if (!isSecret(path)) return false

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
 import type { AbortOptions } from '../../base/index.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from '../../rdd/index.ts'
 import { localFailure } from '../files/local-file.ts'
 import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
@@ -49,7 +48,7 @@ export class MachineFiles extends LocalFiles {
         throw localFailure(path, 'read', error)
       })
       const file = this.found(pathToFileURL(path).href, content)
-      getOrInsert(this.#loaded, file.path, () => new Set<string>()).add(file.fileId)
+      this.#loaded.getOrInsertComputed(file.path, () => new Set<string>()).add(file.fileId)
       found.push(file)
     }
     return found

@@ -1,6 +1,6 @@
 import { hasCode } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
-import { getOrInsert, setBounded } from '../../base/maps.ts'
+import { setBounded } from '../../base/maps.ts'
 import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
@@ -62,7 +62,7 @@ export class DropTracker {
 
   /** For an action whose later jobs may read more: it gets its warning when this is disposed. */
   warnAtEnd(labels: JobLabels): Disposable {
-    const action = getOrInsert(this.#actions, labels, () => ({ sources: new Map() }))
+    const action = this.#actions.getOrInsertComputed(labels, () => ({ sources: new Map() }))
     action.isOpen = true
     return {
       [Symbol.dispose]: () => {
@@ -86,7 +86,7 @@ export class DropTracker {
 
   async *#watched(plan: Plan, options: RunOptions, labels: JobLabels): AsyncGenerator<PartialResult, void> {
     const sources = this.#sourcesOf(plan)
-    const action = getOrInsert(this.#actions, labels, () => ({ sources: new Map() }))
+    const action = this.#actions.getOrInsertComputed(labels, () => ({ sources: new Map() }))
     for (const source of sources) action.sources.set(source.node.fingerprint, source)
     try {
       if (sources.length === 0) yield* this.#runner.run(plan, options)

@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib'
-import { getOrInsert } from '../../base/maps.ts'
 import { deserializeClosure, JobReads, type DeserializeContext } from '../../closure/index.ts'
 import { declareClass, isDeclared, useClasses } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
@@ -72,7 +71,7 @@ export class TaskRunner {
     // Capture has found the environment variables that the program's own functions read.
     if ((plan.packages ?? plan.modules ?? plan.runtimeEnv?.bundle) === undefined)
       return await this.#run(jobKey, plan, input, ports)
-    const reads = getOrInsert(this.#reads, jobKey, () => new JobReads(plan, this.#isLocal))
+    const reads = this.#reads.getOrInsertComputed(jobKey, () => new JobReads(plan, this.#isLocal))
     const outcome = await reads.watch(() => this.#run(jobKey, plan, input, ports))
     // A missing variable may be why it failed.
     if (outcome.type === 'failed' && plan.values === undefined && reads.all().length > 0)

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import {
   distinctDependencies,
   mergeModules,
@@ -147,7 +146,7 @@ function nearestWritten(root: FrozenNode): Set<string> {
 export function ownersByFingerprint(plan: Plan): Map<string, RddMarks[]> {
   const found = new Map<string, RddMarks[]>()
   for (const { fingerprint, owners } of origins.get(plan.closures)?.frozen ?? [])
-    getOrInsert(found, fingerprint, () => []).push(...owners)
+    found.getOrInsertComputed(fingerprint, () => []).push(...owners)
   return found
 }
 
@@ -227,8 +226,8 @@ class PlanClosures {
   }
 
   #key(group: symbol, key: number): number {
-    const keys = getOrInsert(this.#keys, group, () => new Map())
-    return getOrInsert(keys, key, () => this.#keyCount++)
+    const keys = this.#keys.getOrInsertComputed(group, () => new Map())
+    return keys.getOrInsertComputed(key, () => this.#keyCount++)
   }
 }
 

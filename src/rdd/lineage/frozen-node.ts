@@ -1,5 +1,4 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { getOrInsert } from '../../base/maps.ts'
 import { pack } from '../../base/wire.ts'
 import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
 import type { FieldStatistics } from '../plan/inputs/may-match.ts'
@@ -202,7 +201,7 @@ const sliceHashes = new WeakMap<Uint8Array, string>()
 
 function sliceHash(slice: Slice): unknown {
   if (!(slice instanceof Uint8Array)) return slice
-  return getOrInsert(sliceHashes, slice, () => sha256(slice))
+  return sliceHashes.getOrInsertComputed(slice, () => sha256(slice))
 }
 
 function sha256(bytes: Uint8Array): string {

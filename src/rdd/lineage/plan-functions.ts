@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import {
   broadcastClassWarnings,
   captureJob,
@@ -156,7 +155,7 @@ export function usersOf(fn: LineageFn): UserFn[] {
 }
 
 function warnOnce({ capture, onWarning }: CaptureEnvironment): (text: string) => void {
-  const texts = getOrInsert(warned, capture, () => new Set())
+  const texts = warned.getOrInsertComputed(capture, () => new Set())
   return text => {
     if (!texts.has(text)) onWarning(text)
     texts.add(text)

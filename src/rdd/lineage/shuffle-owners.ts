@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { parentIds } from '../plan/plan-graph.ts'
 import type { NodeId, Plan } from '../plan/plan.ts'
 import { ownersByFingerprint } from './assemble-plan.ts'
@@ -12,7 +11,7 @@ export function shuffleOwners(plan: Plan): Map<NodeId, object[]> {
     // The shuffles below a cogroup are no RDDs of their own.
     const owned = node.op === 'cogroup' ? parentIds(node) : [id]
     for (const shuffle of owned.filter(each => plan.nodes[each]?.op === 'shuffle'))
-      getOrInsert(found, shuffle, () => []).push(...(owners.get(node.fingerprint) ?? []))
+      found.getOrInsertComputed(shuffle, () => []).push(...(owners.get(node.fingerprint) ?? []))
   }
   return found
 }

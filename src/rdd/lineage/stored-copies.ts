@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
 import { storeRows, type RowUse } from '../plan/calls.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
@@ -32,7 +31,7 @@ interface Action {
 const actions = new WeakMap<object, Action>()
 
 function actionOf(labels: object): Action {
-  return getOrInsert(actions, labels, () => ({
+  return actions.getOrInsertComputed(labels, () => ({
     copies: new Map(),
     shared: new WeakMap(),
     rowUses: new RowUses(),
@@ -87,7 +86,7 @@ export class StoredCopies {
     if (sample === false || !callsWhenRead(node)) return node
     const { partitions } = node.draft
     if (partitions === 0 || partitions > PARTITIONS_MAX) return node
-    return getOrInsert(this.#action.copies, node.fingerprint, () => storedCopy(node, options))
+    return this.#action.copies.getOrInsertComputed(node.fingerprint, () => storedCopy(node, options))
   }
 
   get #action(): Action {
@@ -102,7 +101,7 @@ export class StoredCopies {
 function sharedLineages(targets: readonly Lineage[], isPreview = false): SharedLineages {
   const uses = new Map<Lineage, { reads: number; isWhole: boolean; resources: Resources }>()
   const useOf = (lineage: Lineage) =>
-    getOrInsert(uses, lineage, () => ({ reads: 0, isWhole: !isPreview, resources: {} }))
+    uses.getOrInsertComputed(lineage, () => ({ reads: 0, isWhole: !isPreview, resources: {} }))
   const inputsOf = (lineage: Lineage) =>
     lineage.marks.snapshot?.state === 'computed' ? [] : parentsOf(lineage)
   const all: Lineage = { op: 'union', label: 'union', marks: { cachedAs: new Set() }, parents: targets }

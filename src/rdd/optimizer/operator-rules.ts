@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto'
-import { getOrInsert } from '../../base/maps.ts'
 import { analyze, type Analysis, type Callable } from '../../closure/analysis/analyze.ts'
 import { UNKNOWN_FUNCTION } from '../../closure/analysis/captured.ts'
 import {
@@ -231,11 +230,14 @@ export class OperatorRules {
       analyses.clear()
       cachedBytes = 0
     }
-    return getOrInsert(analyses, `${arity} ${level} ${this.#areCapturesConstant} ${keyOf(callable)}`, () => {
-      const encodedBytes = closuresIn(args).reduce((sum, { length }) => sum + length, 0)
-      cachedBytes += CACHE.entryBytes + CACHE.expansion * encodedBytes
-      return analyze(callable, assumptions)
-    })
+    return analyses.getOrInsertComputed(
+      `${arity} ${level} ${this.#areCapturesConstant} ${keyOf(callable)}`,
+      () => {
+        const encodedBytes = closuresIn(args).reduce((sum, { length }) => sum + length, 0)
+        cachedBytes += CACHE.entryBytes + CACHE.expansion * encodedBytes
+        return analyze(callable, assumptions)
+      },
+    )
   }
 
   #callable(ref: FunctionRef): Callable {

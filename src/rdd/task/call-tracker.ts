@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { CallRecord, TaskInput, TaskPorts } from '../plan/task.ts'
 import { abbreviate } from './failed-element.ts'
 
@@ -63,7 +62,7 @@ export class CallTracker {
   #isNaming = false
 
   siteOf(id: number): CallSite {
-    return getOrInsert(this.#sites, id, () => new CallSite(id))
+    return this.#sites.getOrInsertComputed(id, () => new CallSite(id))
   }
 
   /** Tracks the calls of one attempt, until the result is disposed of. */

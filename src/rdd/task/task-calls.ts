@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { ASYNC_CALLS } from '../config.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { CallCounts, TaskInput, TaskPorts } from '../plan/task.ts'
@@ -71,7 +70,10 @@ export class TaskCalls {
 
   /** Call when all calls of an operator have failed. @returns the worker's tally, which includes them */
   tallyOnWorker(id: string, failedCalls: number): WorkerTally {
-    const tally = getOrInsert(this.#tallies.ofWorker, id, () => ({ hasSucceeded: false, failedCalls: 0 }))
+    const tally = this.#tallies.ofWorker.getOrInsertComputed(id, () => ({
+      hasSucceeded: false,
+      failedCalls: 0,
+    }))
     tally.failedCalls += failedCalls
     return tally
   }

@@ -1,5 +1,4 @@
 import { hasCode, type ShoalError } from '../../base/errors.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { containsKind, DOUBLE, transformType, VARCHAR } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
@@ -81,7 +80,7 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const isZoned = queries.some(query => query.isZoned)
   const volatilities = new Map<UdfDefinition, boolean>()
   const isVolatile = (udf: UdfDefinition): boolean =>
-    getOrInsert(volatilities, udf, () => isVolatileUdf(udf, spec.context.environment))
+    volatilities.getOrInsertComputed(udf, () => isVolatileUdf(udf, spec.context.environment))
   return new FrameQuery(step, { ...spec, options, sources, names, isZoned, isVolatile })
 }
 

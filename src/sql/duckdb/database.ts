@@ -14,7 +14,6 @@ import type {
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invariant } from '../../base/errors.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import { forceExitIf } from '../../base/process/forced-exit.ts'
 import { guardCall, guardSyncCall } from '../../base/process/termination-guard.ts'
 import { decodeRows } from '../../rows/index.ts'
@@ -373,7 +372,7 @@ export class Database implements AsyncDisposable {
 }
 
 function addToPool(prefix: string, instance: Instance): void {
-  const waiting = getOrInsert(idle, prefix, () => [])
+  const waiting = idle.getOrInsertComputed(prefix, () => [])
   const close = (unwanted: Instance): void => {
     clearTimeout(unwanted.idleTimer)
     waiting.splice(waiting.indexOf(unwanted), 1)

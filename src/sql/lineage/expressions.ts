@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import { BOOLEAN, type DataType } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import {
@@ -219,7 +218,7 @@ export class ExpressionResolver {
 
   /** The expression as a source of new values. */
   #own(expression: Expression, type: DataType | undefined): ValueLineage {
-    const id = getOrInsert(this.#sourceIds, expression, () => this.#context.nextSourceId())
+    const id = this.#sourceIds.getOrInsertComputed(expression, () => this.#context.nextSourceId())
     return ofSource({ id, kind: 'expression', expression }, type)
   }
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import {
   anyOf,
   candidatesOf,
@@ -73,5 +72,5 @@ function overlaps({ from }: Flow, path: Path): boolean {
 }
 
 function addTo<Item>(sets: Map<Source, Set<Item>>, source: Source, item: Item): void {
-  getOrInsert(sets, source, () => new Set()).add(item)
+  sets.getOrInsertComputed(source, () => new Set()).add(item)
 }

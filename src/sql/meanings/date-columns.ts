@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { holdsDates, isDay, isUtcMidnight, mayHoldDays } from '../duckdb/instants.ts'
 import { identifier } from '../duckdb/sql-text.ts'
@@ -20,7 +19,7 @@ interface DaySearch {
 export async function dateColumnsOf(
   table: string,
   source: TableSource,
-  { answers = getOrInsert(knownDays, source, () => new Map<string, boolean>()), textsIn }: DaySearch,
+  { answers = knownDays.getOrInsertComputed(source, () => new Map<string, boolean>()), textsIn }: DaySearch,
   action: ActionContext,
 ): Promise<DateColumn[]> {
   const holdsDays = async ({ name, type }: TypedColumn): Promise<boolean> => {

@@ -1,5 +1,4 @@
 import { types } from 'node:util'
-import { getOrInsert } from '../../base/maps.ts'
 import { DATE, TIMESTAMPTZ, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { atUtc, holdsDates, isDay, isUtcMidnight } from '../duckdb/instants.ts'
 import { folded, identifier, literal } from '../duckdb/sql-text.ts'
@@ -137,11 +136,9 @@ export class DayConversion {
       return this.#valuesOf(part).some(types.isDate) ? TIMESTAMPTZ : undefined
     if (isExpression(part) && part.class === 'CONSTANT') return undefined
     if (isExpression(part) && statedType(part)?.kind === 'date') return DATE
-    return await getOrInsert(
-      getOrInsert(this.#known, scope, () => new Map()),
-      signature(part),
-      () => typeIn(this.#query, part, this.#binder),
-    )
+    return await this.#known
+      .getOrInsertComputed(scope, () => new Map())
+      .getOrInsertComputed(signature(part), () => typeIn(this.#query, part, this.#binder))
   }
 
   /** Undefined unless the part is a parameter. */

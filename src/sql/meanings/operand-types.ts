@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { ValueLineage } from '../lineage/flows.ts'
@@ -72,8 +71,8 @@ export class OperandTypes {
 
   #probe(part: QueryPart, scope: Query): Promise<DataType | undefined> {
     const { tree, binder } = this.#query
-    const known = getOrInsert(this.#probed, scope, () => new Map())
-    return getOrInsert(known, signature(part), () => typeIn(tree, part, binder))
+    const known = this.#probed.getOrInsertComputed(scope, () => new Map())
+    return known.getOrInsertComputed(signature(part), () => typeIn(tree, part, binder))
   }
 }
 

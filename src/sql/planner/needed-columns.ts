@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/maps.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { ValueCheck } from '../../rdd/plan/fragment.ts'
@@ -128,7 +127,7 @@ export class NeededColumns {
     // It may also be a struct.
     this.#names.add(first)
     for (const { table_name: table } of owners)
-      getOrInsert(this.#qualified, table, () => new Set()).add(second)
+      this.#qualified.getOrInsertComputed(table, () => new Set()).add(second)
   }
 
   #visitSelect(query: Select): void {

@@ -1,4 +1,4 @@
-import { addCount, getOrInsert } from '../../base/maps.ts'
+import { addCount } from '../../base/maps.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { calledName, itemName, nameParts } from '../parser/nodes.ts'
 import { ownExpressions, subqueriesIn, type Expression, type From, type Query } from '../parser/tree.ts'
@@ -49,7 +49,7 @@ function queriesToFence(tree: Query, mentionsMax: number): Query[] {
   function visitFrom(from: From, reaching: Mentions): void {
     if (from.type === 'SUBQUERY') visitQuery(from.subquery.node, reaching)
     if (from.type === 'BASE_TABLE') {
-      const ofTable = getOrInsert(ofCtes, from.table_name, () => new Map<string, number>())
+      const ofTable = ofCtes.getOrInsertComputed(from.table_name, () => new Map<string, number>())
       // A CTE with several readers is computed once, so their mentions do not add up.
       for (const [name, count] of reaching) ofTable.set(name, Math.max(count, ofTable.get(name) ?? 0))
     }

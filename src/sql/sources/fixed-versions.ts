@@ -1,6 +1,5 @@
 import { posix } from 'node:path'
 import { ignoring } from '../../base/errors.ts'
-import { getOrInsert } from '../../base/maps.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
@@ -54,7 +53,9 @@ export function checkNotFixed(versions: FixedVersions | undefined, path: string)
 }
 
 function fix(versions: FixedVersions | undefined, path: string, latest: FixedVersion): FixedVersion {
-  return versions === undefined ? latest : getOrInsert(versions, posix.resolve('/', path), () => latest)
+  return versions === undefined
+    ? latest
+    : versions.getOrInsertComputed(posix.resolve('/', path), () => latest)
 }
 
 function gone(path: string, { type }: FixedVersion): Error {

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import vm from 'node:vm'
-import { getOrInsert } from '../../../src/base/maps.ts'
 
 const intrinsics = new Set<string>(vm.runInNewContext('Object.getOwnPropertyNames(globalThis)'))
 const context = vm.createContext({ ArrayBuffer, Uint8Array, console })
@@ -17,7 +16,7 @@ function moduleAt(specifier: string, parent: { identifier: string }): Promise<vm
   const path = specifier === 'shoal' ? import.meta.resolve('../../../src/index.ts') : specifier
   const isSource = /^(\.|file:)/.test(path)
   const url = isSource ? new URL(path, parent.identifier).href : path
-  return getOrInsert(modules, url, async () => (isSource ? compile(url) : await fromMainRealm(url)))
+  return modules.getOrInsertComputed(url, async () => (isSource ? compile(url) : await fromMainRealm(url)))
 }
 
 function compile(url: string): vm.Module {

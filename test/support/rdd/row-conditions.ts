@@ -1,5 +1,4 @@
 import { runInThisContext } from 'node:vm'
-import { getOrInsert } from '../../../src/base/maps.ts'
 import type { Comparison, RowCondition } from '../../../src/closure/index.ts'
 
 /** Conditions on rows, and their evaluation by JavaScript itself. */
@@ -59,5 +58,5 @@ export function isKept(condition: RowCondition, row: unknown): boolean {
         ? `row[field]${condition.getsTime ? '.getTime()' : ''} ${condition.op} value`
         : `${condition.op === 'truthy' ? '!!' : '!'}row[field]`
   const source = `(row, { field, value }) => { try { return ${code} } catch { return true } }`
-  return getOrInsert(compiled, code, () => runInThisContext(source))(row, condition)
+  return compiled.getOrInsertComputed(code, () => runInThisContext(source))(row, condition)
 }

@@ -1,5 +1,4 @@
 import { invariant, type PeerId } from '../../../base/index.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import { HolderGroups, type HolderGroup } from './holder-groups.ts'
 import type { BlockRecord } from './nodes.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
@@ -25,7 +24,7 @@ export class BlockIndex {
   }
 
   add(block: BlockRecord): void {
-    getOrInsert(this.#slots, this.slotOf(block), () => new Set()).add(block)
+    this.#slots.getOrInsertComputed(this.slotOf(block), () => new Set()).add(block)
   }
 
   delete(block: BlockRecord): void {

@@ -1,5 +1,4 @@
 import { invariant, type FileId } from '../../../base/index.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { DirectoryNode, FileNode, TreeNode } from './nodes.ts'
 
 /**
@@ -14,7 +13,7 @@ export class Holds {
   readonly #removed = new Map<FileId, FileNode[]>()
 
   add(directory: DirectoryNode, fileIds: readonly FileId[]): void {
-    const held = getOrInsert(this.#byDirectory, directory, () => new Set())
+    const held = this.#byDirectory.getOrInsertComputed(directory, () => new Set())
     for (const fileId of fileIds) {
       if (!held.has(fileId)) this.#counts.set(fileId, (this.#counts.get(fileId) ?? 0) + 1)
       held.add(fileId)
@@ -27,7 +26,7 @@ export class Holds {
 
   /** Takes over a held file that has lost its last path. */
   keepRemoved(file: FileNode): void {
-    getOrInsert(this.#removed, file.fileId, () => []).push(file)
+    this.#removed.getOrInsertComputed(file.fileId, () => []).push(file)
   }
 
   /** Ends the directory's hold, if it has one. Returns the files that are no longer referenced. */

@@ -1,5 +1,4 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import { TRASH_NAME } from '../../paths.ts'
 import {
   ancestors,
@@ -127,7 +126,7 @@ export class Snapshots {
   /** Adds a version, either new or restored from a Raft snapshot. */
   restoreVersion(directory: DirectoryNode, version: DirectoryVersion): void {
     directory.versions = [...(directory.versions ?? []), version]
-    for (const seq of version.needed) getOrInsert(this.#versioned, seq, () => new Set()).add(directory)
+    for (const seq of version.needed) this.#versioned.getOrInsertComputed(seq, () => new Set()).add(directory)
   }
 
   restore(lastSeq: number): void {

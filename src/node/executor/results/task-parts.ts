@@ -1,5 +1,5 @@
 import { mkdtemp, rm } from 'node:fs/promises'
-import { getOrInsert, ShoalError } from '../../../base/index.ts'
+import { ShoalError } from '../../../base/index.ts'
 import { draftsPrefixIn, type DraftPlace } from '../../../dht/index.ts'
 import { attemptKey } from '../../../rdd/index.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
@@ -44,7 +44,7 @@ export class TaskParts {
     const partitionBytes = this.#ports.draftBlockBytes()
     const format = this.#ports.saveOf(task.jobId)?.format
     if (partitionBytes === undefined || format === undefined) return undefined
-    const directory = await getOrInsert(this.#drafts, keyOf(task), () =>
+    const directory = await this.#drafts.getOrInsertComputed(keyOf(task), () =>
       mkdtemp(draftsPrefixIn(this.#ports.dataDirectory)).catch(() => undefined),
     )
     return directory === undefined ? undefined : { directory, format, partitionBytes }
@@ -68,7 +68,7 @@ export class TaskParts {
   #uploadOf(task: RunningTask): Upload {
     const { jobId, input } = task
     const key = keyOf(task)
-    return getOrInsert(this.#uploads, key, () =>
+    return this.#uploads.getOrInsertComputed(key, () =>
       openUpload(async source => {
         const save = this.#ports.saveOf(jobId)
         if (save === undefined)

@@ -1,4 +1,4 @@
-import { getOrInsert, invariant, toWire, type Logger } from '../../../base/index.ts'
+import { invariant, toWire, type Logger } from '../../../base/index.ts'
 import {
   FRAME_HEAD_BYTES,
   isOfVersion,
@@ -89,8 +89,8 @@ export class PartitionCache {
   }
 
   #grantOf(owner: object, key: string): Record<CacheTier, number> {
-    const mine = getOrInsert(this.#grants, owner, () => new Map())
-    return getOrInsert(mine, key, () => ({ memory: 0, disk: 0 }))
+    const mine = this.#grants.getOrInsertComputed(owner, () => new Map())
+    return mine.getOrInsertComputed(key, () => ({ memory: 0, disk: 0 }))
   }
 
   /** Releases all reservations of an owner whose attempt has ended. */

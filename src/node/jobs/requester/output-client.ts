@@ -1,4 +1,4 @@
-import { getOrInsert, systemClock } from '../../../base/index.ts'
+import { systemClock } from '../../../base/index.ts'
 import { formatTaskOutput, JobOutput, taskOutput, type TaskOutput } from '../../../rdd/client.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 
@@ -27,7 +27,10 @@ export class OutputClient {
       const name = this.#nameOf(jobId)
       if (name === undefined) return {}
       const nowMs = systemClock.nowMs()
-      const job = getOrInsert(this.#jobs, jobId, () => new JobOutput({ jobId, name }, nowMs, this.#show))
+      const job = this.#jobs.getOrInsertComputed(
+        jobId,
+        () => new JobOutput({ jobId, name }, nowMs, this.#show),
+      )
       for (const { id, lines } of printed) {
         const { stage, partition, attempt } = id
         const source = { jobId, name, stage, partition, attempt, peer, peerName }

@@ -1,4 +1,4 @@
-import { addCount, getOrInsert } from '../../../base/maps.ts'
+import { addCount } from '../../../base/maps.ts'
 
 /** Fingerprints in one renewal of the lease. */
 const REPORTED_MAX = 5_000
@@ -18,7 +18,7 @@ export class UnreachableShuffles {
   use(fingerprint: string, owners: readonly object[]): void {
     this.#unreported.delete(fingerprint)
     for (const owner of owners) {
-      const owned = getOrInsert(this.#owned, owner, () => new Set<string>())
+      const owned = this.#owned.getOrInsertComputed(owner, () => new Set<string>())
       if (owned.has(fingerprint)) continue
       owned.add(fingerprint)
       addCount(this.#ownerCounts, fingerprint, 1)

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { getOrInsert } from '../../../base/index.ts'
 import { refuse } from '../refusal.ts'
 import { checkKey, groupable } from '../rules/comparisons.ts'
 import { hasOwnOrdering, orderingOf } from '../rules/times/comparable.ts'
@@ -29,7 +28,7 @@ export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
  * @param keys All of the query, in the order of its `groupClause`.
  */
 function groupedValue(keys: readonly Node[], index: number, scope: Scope): Value {
-  return getOrInsert(scope.groupKeys, keys[index]!, () => {
+  return scope.groupKeys.getOrInsertComputed(keys[index]!, () => {
     const value = groupable(print(keys[index]!, scope))
     let sql = keySql(value, 'grouping')
     // A grouping set can have one of two equal keys, but DuckDB tells keys apart only by their text.

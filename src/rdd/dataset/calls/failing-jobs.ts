@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { fromWire, ShoalError, type WireError } from '../../../base/errors.ts'
-import { getOrInsert, setBounded } from '../../../base/maps.ts'
+import { setBounded } from '../../../base/maps.ts'
 import { counted } from '../../../base/units.ts'
 import { ASYNC_CALLS } from '../../config.ts'
 import { ownersByFingerprint } from '../../lineage/assemble-plan.ts'
@@ -155,7 +155,7 @@ export class FailingJobs {
           )
         continue
       }
-      const batches = getOrInsert(stream.failed, key, () => new Map<number, FailedCalls>())
+      const batches = stream.failed.getOrInsertComputed(key, () => new Map<number, FailedCalls>())
       batches.set(batch?.number ?? 0, failed)
       const sum = sumOfFailed(batches.values())
       const scope = batches.size > 1 ? ` of the last ${batches.size} batches` : ''

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { resultPartitions } from '../../lineage/requester.ts'
 import { narrowInputs } from '../../plan/plan-graph.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
@@ -18,7 +17,7 @@ export interface NodeWork {
 export function pendingWork(plan: Plan, stored: ReadonlyMap<string, ReadonlySet<number>>): NodeWork[] {
   const wanted = new Map<NodeId, NodeWork>()
   const workOf = (id: NodeId): NodeWork =>
-    getOrInsert(wanted, id, () => ({ id, partitions: new Set(), roots: new Set() }))
+    wanted.getOrInsertComputed(id, () => ({ id, partitions: new Set(), roots: new Set() }))
   const addStage = (root: NodeId, partitions: Iterable<number>): void => {
     for (const partition of partitions) workOf(root).partitions.add(partition)
     workOf(root).roots.add(root)

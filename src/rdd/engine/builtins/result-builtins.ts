@@ -1,5 +1,4 @@
 import { ShoalError } from '../../../base/errors.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { ColumnKind } from '../../io/formats/schema/column-kinds.ts'
 import { SchemaInferrer, type RowSchema } from '../../io/formats/schema/row-schema.ts'
 import {
@@ -131,7 +130,7 @@ function groupOf({ results, key, call }: Unchecked, fault: string | undefined): 
 
 function tally(tallies: Summary['tallies'], { columns }: RowSchema): void {
   for (const [name, kind] of columns) {
-    const ofColumn = getOrInsert(tallies, name, () => new Map())
+    const ofColumn = tallies.getOrInsertComputed(name, () => new Map())
     // The name of a type would not tell an empty list from one of texts.
     const type = JSON.stringify(kind, (_, part: unknown) => (part instanceof Map ? [...part] : part))
     const known = ofColumn.get(type)

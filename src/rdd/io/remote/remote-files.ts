@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FoundFile } from '../../plan/inputs/file-layout.ts'
 import type {
@@ -83,7 +82,7 @@ export class RemoteFiles implements FileResolver {
   }
 
   onDiscardCopies(path: string, discard: () => void): void {
-    getOrInsert(this.#discards, path, () => []).push(discard)
+    this.#discards.getOrInsertComputed(path, () => []).push(discard)
   }
 
   async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {

@@ -1,7 +1,6 @@
 import { createRequire } from 'node:module'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { LRUCache } from 'lru-cache'
-import { getOrInsert } from '../../../base/maps.ts'
 import { raceAbort, type AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { unwatched } from '../../../closure/index.ts'
@@ -83,7 +82,9 @@ export class S3Client {
 
   static of(access: S3Access): S3Client {
     const key = JSON.stringify(access) + (access.credentials === undefined ? awsVariables() : '')
-    return getOrInsert(clients, key, () => new S3Client(access))
+    const client = clients.get(key) ?? new S3Client(access)
+    clients.set(key, client)
+    return client
   }
 
   /** With the settings and credentials of this process. @throws PACKAGE_MISSING, CONFIG_INVALID */

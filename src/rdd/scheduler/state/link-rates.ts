@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { invariant } from '../../../base/errors.ts'
 import { SCHEDULER } from '../../config.ts'
 import type { LinkRate } from '../scheduler-types.ts'
@@ -69,7 +68,7 @@ export class LinkRates {
   }
 
   #pairsOf(peer: string): Map<string, Sample> {
-    return getOrInsert(this.#pairs, peer, () => new Map())
+    return this.#pairs.getOrInsertComputed(peer, () => new Map())
   }
 
   #update(changed: readonly string[]): void {

@@ -1,6 +1,5 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import {
@@ -51,7 +50,7 @@ export class MirrorColumns {
   }
 
   #originsOf(table: TableSource): Promise<Origins<MirrorFacts>> {
-    return getOrInsert(this.#origins, table, async () => {
+    return this.#origins.getOrInsertComputed(table, async () => {
       const columns = await table.columns(this.#action)
       const known = table instanceof View ? await this.#ofView(table) : await this.#ofTable(table.snapshot)
       if (known === undefined) return columns.map(({ name }) => ({ name, origin: undefined }))

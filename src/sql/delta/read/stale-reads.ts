@@ -1,5 +1,4 @@
 import { posix } from 'node:path'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { JobLabels } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
@@ -27,7 +26,7 @@ interface ActionOptions {
 /** Call before an action looks up its sources. @returns a function that checks them again, for later actions */
 export function watchReads(committed: CommittedVersions, action: ActionOptions): () => void {
   const newWatch = (): Watch => ({ before: new Map(committed), checks: new Set() })
-  const { checks } = getOrInsert(watches, action.labels ?? action, newWatch)
+  const { checks } = watches.getOrInsertComputed(action.labels ?? action, newWatch)
   return () => {
     for (const check of checks) check(committed)
   }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import type { RowOptions } from '../../../rdd/plan/fragment.ts'
 import {
@@ -29,9 +28,9 @@ const known = new WeakMap<Field, WeakMap<Add, ColumnStatistics>>()
 
 /** Returns a memoized lookup of a top-level column's statistics in each file. */
 export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
-  const ofField = getOrInsert(known, field, () => new WeakMap<Add, ColumnStatistics>())
+  const ofField = known.getOrInsertComputed(field, () => new WeakMap<Add, ColumnStatistics>())
   return add => {
-    return getOrInsert(ofField, add, () => columnStatistics(field, add))
+    return ofField.getOrInsertComputed(add, () => columnStatistics(field, add))
   }
 }
 

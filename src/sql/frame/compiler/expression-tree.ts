@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import type { Direction, OrderKey, Select } from '../tree/query.ts'
@@ -85,7 +84,7 @@ export type Rewrite = (node: ExpressionNode) => ExpressionNode
 /** Copies expressions, replacing the outermost parts for which `replace` gives a node. Shared parts stay shared. */
 export function replacing(replace: (node: ExpressionNode) => ExpressionNode | undefined): Rewrite {
   const copies = new Map<ExpressionNode, ExpressionNode>()
-  const rewrite: Rewrite = node => getOrInsert(copies, node, () => replace(node) ?? copy(node))
+  const rewrite: Rewrite = node => copies.getOrInsertComputed(node, () => replace(node) ?? copy(node))
   const copy: Rewrite = node => {
     if (node.kind === 'element') return { ...node, list: rewrite(node.list) }
     return node.kind === 'call' ? { ...node, operands: node.operands.map(rewrite) } : node

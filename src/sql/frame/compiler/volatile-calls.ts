@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { DEPTH_MAX, tooManySteps } from '../tree/print.ts'
 import { unusedName, type Select } from '../tree/query.ts'
@@ -97,8 +96,8 @@ class Hoister {
 
   rewrite(node: ExpressionNode, guard: Guard): ExpressionNode {
     if (node.kind !== 'call' || !this.#hasCall([node])) return node
-    const known = getOrInsert(this.#rewritten, guard, () => new Map<CallNode, ExpressionNode>())
-    return getOrInsert(known, node, () => {
+    const known = this.#rewritten.getOrInsertComputed(guard, () => new Map<CallNode, ExpressionNode>())
+    return known.getOrInsertComputed(node, () => {
       if (++this.#rewriteCount > REWRITES_MAX) throw tooManySteps()
       return this.#calls.has(node)
         ? this.#hoist(node, guard)
@@ -172,7 +171,7 @@ class Hoister {
 
   #hasCall(nodes: readonly ExpressionNode[]): boolean {
     return nodes.some(node =>
-      getOrInsert(this.#containsCall, node, () => callsIn([node]).some(call => this.#calls.has(call))),
+      this.#containsCall.getOrInsertComputed(node, () => callsIn([node]).some(call => this.#calls.has(call))),
     )
   }
 

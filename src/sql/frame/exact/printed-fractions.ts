@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { DECIMAL_DIGITS_MAX } from '../../../rows/types/data-type.ts'
 import { keyword, sizeOf, type Fraction, type Sql } from '../tree/sql.ts'
 import { decimalFraction, roundedDigits } from './fractions.ts'
@@ -36,7 +35,7 @@ export function roundedDigitsSql(fraction: Fraction, places: number, rounding: R
   const print = (node: Sql | string): string => {
     if (typeof node === 'string') return node
     if (node.kind === 'composite') return node.parts.map(print).join('')
-    return getOrInsert(variables, node, () => `__f${variables.size}`)
+    return variables.getOrInsertComputed(node, () => `__f${variables.size}`)
   }
   return print(roundedDigits(fraction, places, rounding).sql)
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { callSite } from '../../../rdd/call-site.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { Analysis } from './interpreter.ts'
@@ -73,7 +72,7 @@ function refuseMistakes(method: string, uses: readonly Use[], leftovers: Leftove
 function warnOnce(method: string, subject: string, problem: string, warn: Warn): void {
   const site = callSite()
   const step = site === undefined ? `${method}()` : `${method}() at ${site}`
-  const known = getOrInsert(reported, warn, () => new Set())
+  const known = reported.getOrInsertComputed(warn, () => new Set())
   const key = `${step} ${subject}`
   if (!known.has(key)) warn(`${step} ${problem}`)
   known.add(key)

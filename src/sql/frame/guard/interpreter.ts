@@ -1,5 +1,4 @@
 import type * as Syntax from 'acorn'
-import { getOrInsert } from '../../../base/maps.ts'
 import { childrenOf, memberName, type Variable } from '../../../closure/index.ts'
 import { Calls, spread, type Call } from './calls.ts'
 import { calleeOf, isAssertion, isCompiledOptionalChain, isRemoval, typeTestedBy } from './idioms.ts'
@@ -231,8 +230,12 @@ class Interpreter {
   }
 
   #record(place: Omit<Use, 'values' | 'isReached'>, values: Values): void {
-    const byOperator = getOrInsert(this.uses, place.operand, () => new Map())
-    const use = getOrInsert(byOperator, place.operator, () => ({ ...place, values: [], isReached: false }))
+    const byOperator = this.uses.getOrInsertComputed(place.operand, () => new Map())
+    const use = byOperator.getOrInsertComputed(place.operator, () => ({
+      ...place,
+      values: [],
+      isReached: false,
+    }))
     use.values = union(use.values, this.#program.resolve(values))
     use.isReached ||= !this.calls.isGuessing
   }

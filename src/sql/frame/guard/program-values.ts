@@ -1,6 +1,5 @@
 import { types } from 'node:util'
 import { orUndefined } from '../../../base/fallbacks.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import { functionSyntax, inspector, isNamespace, isObject, textOf } from '../../../closure/index.ts'
 import type { FunctionEnvironment, FunctionSyntax } from '../../../closure/index.ts'
 import { COLUMN, COMPUTED, contentOf, PLAIN, store, tupleOf, union, UNKNOWN, VALUES_MAX } from './values.ts'
@@ -81,7 +80,7 @@ export class ProgramValues {
   }
 
   environmentOf(fn: Function): FunctionEnvironment {
-    return getOrInsert(this.#environments, fn, () => inspector().environment(fn))
+    return this.#environments.getOrInsertComputed(fn, () => inspector().environment(fn))
   }
 
   #classify(value: unknown): Value {
@@ -103,7 +102,7 @@ export class ProgramValues {
   }
 
   #readVariable(fn: Function, code: FunctionSyntax, name: string): unknown {
-    const settled = getOrInsert(settledVariables, code, () => new Map())
+    const settled = settledVariables.getOrInsertComputed(code, () => new Map())
     if (settled.has(name)) return settled.get(name)
     const scope = this.environmentOf(fn).scopes.find(({ variables }) => name in variables)
     if (scope === undefined) return UNREADABLE

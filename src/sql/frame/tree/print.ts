@@ -1,5 +1,4 @@
 import type { ShoalError } from '../../../base/errors.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
@@ -175,7 +174,7 @@ class Printer {
   }
 
   #readsOf(table: string | SharedQuery): Reads {
-    return getOrInsert(this.#reads, table, () => new Map())
+    return this.#reads.getOrInsertComputed(table, () => new Map())
   }
 }
 

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { argumentsOf, bareName, column, functionCall, signature, trueLiteral } from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type FunctionCall } from '../../parser/tree.ts'
@@ -99,7 +98,7 @@ export class PartialAggregates {
   }
 
   #add(partial: FunctionCall): Expression {
-    const item = getOrInsert(this.#items, signature(partial), () =>
+    const item = this.#items.getOrInsertComputed(signature(partial), () =>
       named(partial, this.#context.catalog.freshName('a')),
     )
     return column(item.alias)

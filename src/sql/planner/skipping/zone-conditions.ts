@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { textKey, type ColumnStatistics, type Key } from '../../../rdd/plan/inputs/may-match.ts'
 import {
   FLOAT,
@@ -95,7 +94,10 @@ export class ZoneConditions {
     const places = used.map(column => map.partitions.indexOf(column))
     const keyOf = ({ values }: Zone): string | null =>
       places.length === 1 ? values[places[0]!]! : JSON.stringify(places.map(at => values[at]))
-    const results = getOrInsert(this.#partitionResults, condition, () => new Map<string | null, Match>())
+    const results = this.#partitionResults.getOrInsertComputed(
+      condition,
+      () => new Map<string | null, Match>(),
+    )
     const test: ZoneTest = zone => results.get(keyOf(zone))!
     const distinct = new Map(map.zones.map(zone => [keyOf(zone), zone]))
     const examples = [...distinct.values()].filter(zone => !results.has(keyOf(zone)))
@@ -144,7 +146,9 @@ export class ZoneConditions {
       const mayGain =
         map.savesLookups || this.#hasLimit || this.#constants.has(condition) || isClustered(column, map)
       if (mayGain)
-        constants = await getOrInsert(this.#constants, condition, () => this.#evaluated(comparison, type))
+        constants = await this.#constants.getOrInsertComputed(condition, () =>
+          this.#evaluated(comparison, type),
+        )
     }
     if (constants === undefined) return UNKNOWN
     return zone => {

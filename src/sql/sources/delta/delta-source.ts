@@ -1,6 +1,5 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { getOrInsert } from '../../../base/maps.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { BIGINT, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import {
@@ -175,7 +174,7 @@ async function relationOf(
     if (footer === undefined)
       splits.push({ ...wholeSplit(file, index, rowCountOf(add)), bounds: boundsOf(add) })
     else {
-      const own = getOrInsert(columnsBySchema, footer.schema, () => columnsOf(file, footer))
+      const own = columnsBySchema.getOrInsertComputed(footer.schema, () => columnsOf(file, footer))
       splits.push(...groups.add(file, index, footer, own, true))
     }
   }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import { dataTypeOf, fieldNamed, type Field } from '../../delta/log/schema.ts'
@@ -26,7 +25,7 @@ export function fileZones(snapshot: Snapshot): ZoneMap<FileZone> {
       deletedRows: add.deletionVector?.cardinality ?? 0,
       values,
       statistics: ({ name }) =>
-        getOrInsert(lookups, name, () => statisticsOf(fieldNamed(fields, name)!))(add),
+        lookups.getOrInsertComputed(name, () => statisticsOf(fieldNamed(fields, name)!))(add),
     }
   })
   return {

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { STATISTICS } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
 import { ThriftReader, TYPE } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
@@ -25,12 +24,12 @@ export class LostNanoseconds {
   readonly #leaves = new Map<string, number[]>()
 
   add(path: string, footer: ParquetFooter, columns: readonly TypedColumn[]): void {
-    for (const leaf of getOrInsert(this.#leaves, footer.schema, () => zonedNanosecondLeaves(footer))) {
+    for (const leaf of this.#leaves.getOrInsertComputed(footer.schema, () => zonedNanosecondLeaves(footer))) {
       const chunk = footer.groups
         .flatMap(({ chunks }) => chunks[leaf] ?? [])
         .find(each => mayLoseDigits(each, footer))
       const name = chunk && columns[chunk.column]?.name
-      if (name !== undefined) getOrInsert(this.warnings, folded(name), () => warningFor(path, name))
+      if (name !== undefined) this.warnings.getOrInsertComputed(folded(name), () => warningFor(path, name))
     }
   }
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import { schemaColumns, type SchemaNode } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
 import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
@@ -50,7 +49,9 @@ export class RowGroups {
     const isByGroup =
       isSplittable && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
     const blocks = blockSplits(file, index, isByGroup)
-    const nodes = getOrInsert(this.#nodesBySchema, footer.schema, () => schemaColumns(footer.elements()))
+    const nodes = this.#nodesBySchema.getOrInsertComputed(footer.schema, () =>
+      schemaColumns(footer.elements()),
+    )
     const statistics = groups.map(
       group => new GroupBounds(group, footer, { columns, nodes }, this.#outlivesFooters),
     )

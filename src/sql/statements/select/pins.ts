@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../base/maps.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { SharedLookup } from '../../sources/catalog/named-tables.ts'
@@ -40,7 +39,7 @@ export class Pins {
     const options = new Map(filename === undefined ? [] : [['filename', literal(filename)]])
     this.days.set(
       name,
-      getOrInsert(this.days, snapshot.path, () => new Map()),
+      this.days.getOrInsertComputed(snapshot.path, () => new Map()),
     )
     this.tables.set(name, lookup =>
       deltaSource(

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../../base/index.ts'
 import { refuse } from '../../refusal.ts'
 
 /** Members of bracket expressions, in a syntax that RE2 and JavaScript share. The classes are those of glibc's C.UTF-8. */
@@ -33,7 +32,7 @@ const CLASSES = new Map<string, () => string>([
 const computed = new Map<string, string>()
 
 export function namedClass(name: string): string {
-  return getOrInsert(computed, name, CLASSES.get(name) ?? refuse(`the character class [:${name}:]`))
+  return computed.getOrInsertComputed(name, CLASSES.get(name) ?? refuse(`the character class [:${name}:]`))
 }
 
 /** RE2 has only Unicode's general categories, so the other wanted characters are listed. */
