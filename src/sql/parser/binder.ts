@@ -25,12 +25,6 @@ import { withReusedCtesMaterialized } from './reused-ctes.ts'
 import { placeholderOf } from '../duckdb/sql-types.ts'
 import { fitsTable } from '../duckdb/exchange-types.ts'
 
-declare global {
-  interface JSON {
-    rawJSON(text: string): object
-  }
-}
-
 type Parsed =
   | { error: false; statements: { node: Query }[] }
   | { error: true; error_type: string; error_message: string; position?: string }

@@ -34,7 +34,7 @@ export class LinkPipe {
     this.#sink = sink
     this.#fault = fault
     this.#random = random
-    source.on('data', bytes => this.#take(bytes, false))
+    source.on('data', (bytes: Buffer) => this.#take(bytes, false))
     source.on('end', () => this.#take(new Uint8Array(0), true))
     sink.on('drain', () => {
       this.#isBlocked = false

@@ -60,7 +60,7 @@ export class ThreadLink implements WorkerLink {
       stream.on('data', (text: string) => events.onConsole(text))
     }
     this.#worker.on('message', (message: FromWorker) => events.onMessage(message))
-    this.#worker.on('error', error => {
+    this.#worker.on('error', (error: Error) => {
       this.#lastError = error
     })
     this.#worker.on('exit', code => this.#onWorkerExit(code))

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { isMainThread, type TransferListItem } from 'node:worker_threads'
+import { isMainThread, type Transferable } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
@@ -117,7 +117,7 @@ onNativeAddon(() => sampler.stop())
 /** A worker inherits its peer's environment. A program's own variables are set later, and so do not count. */
 const maySample = !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_SAMPLING'] ?? '')
 
-function post(message: FromWorker, transfer: TransferListItem[] = []): void {
+function post(message: FromWorker, transfer: Transferable[] = []): void {
   port.post(message, transfer)
 }
 
@@ -365,7 +365,7 @@ function retire(): void {
   post({ type: 'retiring' })
 }
 
-function transferable(outcome: { type: string; bytes?: Uint8Array }): TransferListItem[] {
+function transferable(outcome: { type: string; bytes?: Uint8Array }): Transferable[] {
   const buffer = outcome.bytes?.buffer
   return buffer instanceof ArrayBuffer && buffer.byteLength === outcome.bytes?.byteLength ? [buffer] : []
 }

@@ -1,4 +1,4 @@
-import { parentPort, threadId, workerData, type TransferListItem } from 'node:worker_threads'
+import { parentPort, threadId, workerData, type Transferable } from 'node:worker_threads'
 import { useGuardCell } from '../../../base/process/termination-guard.ts'
 import { CpuRecorder, type Recorder } from './profiling/cpu-recorder.ts'
 import { MemoryGrants } from './memory-grants.ts'
@@ -25,7 +25,7 @@ export interface WorkerPort {
   readonly fileBytesMin: number
   /** The prefix of the worker's file names. */
   readonly filePrefix: string
-  post(message: FromWorker, transfer?: TransferListItem[]): void
+  post(message: FromWorker, transfer?: Transferable[]): void
   listen(onMessage: (message: ToWorker) => void): void
 }
 
