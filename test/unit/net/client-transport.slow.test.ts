@@ -11,7 +11,6 @@ import { ClientTransport } from '../../../src/net/client/client-transport.ts'
 import { PeerTransport } from '../../../src/net/index.ts'
 import { BulkLane } from '../../../src/net/rpc/bulk-lane.ts'
 import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
-import { TRANSFERS_SOCKETS } from '../../support/net/socket-transfer.ts'
 
 /** Clients connect without libp2p. The transport contract (peer-transport.slow.test.ts) covers the shared behaviour. */
 
@@ -106,7 +105,7 @@ test.each(['up', 'down'])(
     for await (const chunk of reply.body) received.update(chunk)
     expect(received.digest('hex')).toBe(sent.digest('hex'))
     expect(attached).toHaveBeenCalledTimes(2)
-    expect(threaded).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 1 : 0)
+    expect(threaded).toHaveBeenCalledTimes(1)
     expect(peer.connections()).toHaveLength(1)
     await client.close()
     await expect.poll(() => attached.mock.calls.some(([connection]) => connection.takesBodies)).toBe(false)

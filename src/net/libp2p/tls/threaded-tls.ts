@@ -22,8 +22,8 @@ export interface SecureSocket extends Duplex {
 }
 
 /**
- * Begins the handshake on a paused stream: in a TLS thread if the dialler asks for that and Node can hand the socket
- * over, and otherwise here. A listener first waits for the dialler's bytes, until the signal aborts.
+ * Begins the handshake on a paused stream: in a TLS thread if the dialler asks for that and the socket can be
+ * handed over, and otherwise here. A listener first waits for the dialler's bytes, until the signal aborts.
  */
 export async function openTls(
   inner: Duplex,
@@ -63,18 +63,11 @@ function handOver(
   { secureContext: _ofThisThread, ...options }: TlsOptions,
 ): SecureSocket | undefined {
   const thread = threads.reduce((best, each) => (each.channels < best.channels ? each : best))
-  if (thread.state === 'unavailable' || socket.writableLength > 0) return undefined
+  if (thread.state === 'unavailable' || socket.destroyed || socket.writableLength > 0) return undefined
   const handle = Reflect.get(socket, '_handle')
   const early: Buffer | null = socket.read(socket.readableLength)
   const channel = new MessageChannel()
-  try {
-    channel.port1.postMessage({ handle, early, options } satisfies TlsHandover, [handle])
-  } catch {
-    // Early releases of Node 24 cannot transfer handles.
-    channel.port1.close()
-    if (early !== null) socket.unshift(early)
-    return undefined
-  }
+  channel.port1.postMessage({ handle, early, options } satisfies TlsHandover, [handle])
   Reflect.set(socket, '_handle', null)
   // It sees no more traffic. The connection's own pings notice silence.
   socket.setTimeout(0)

@@ -19,12 +19,6 @@ const PLACEHOLDERS: Readonly<Record<string, number>> = {
 
 /** Matches the end of a key from its last escape. */
 const ESCAPED_KEY = /\\.[^"\\]*"\s*:/
-/** Matches an escaped backslash, or a key of one escaped character, which collides with the program's own key `\`. */
-const COLLISION_RISK = /\\\\|\\u005c|"\\(?:u[\da-f]{4}|[^u])"\s*:/i
-/** Matches a string, with its colon if it is a key. */
-const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
-/** A temporary suffix for escaped keys during parsing. */
-const KEY_SUFFIX = /\ue001\ue000+\ue001$/
 
 /** Options for reading JSON lines. */
 export interface JsonOptions {
@@ -47,9 +41,6 @@ type Reviver = (key: string, value: unknown, context?: { source?: string }) => u
 
 /** The first rounded number since `takeJsonWarning`. The caller reports it, as only it knows the file. */
 let rounded: { key: string; source: string } | undefined
-
-/** Set by the first line with a risk of colliding keys. Until then, keys with escaped letters take the fast path. */
-let mayCollide = false
 
 /** Returns the line parser of `jsonLines`, which skips empty lines. @param selection Objects are narrowed to it. */
 export function jsonOfLine(
@@ -128,57 +119,33 @@ function formatAdvice(line: string): string {
  * @param readsLong In a line that does not match it, long numbers are unread, and need no slow reviver.
  */
 export function parseJsonLine(line: string, revive: Reviver = exact, readsLong?: RegExp): unknown {
-  const hasEscapedKey = line.includes('\\') && ESCAPED_KEY.test(line)
-  if (hasEscapedKey) mayCollide ||= COLLISION_RISK.test(line)
+  // An escaped key may be one of the names that `readsLong` looks for.
+  const hasEscapedKey = readsLong !== undefined && line.includes('\\') && ESCAPED_KEY.test(line)
   try {
-    return hasEscapedKey && mayCollide
-      ? withPlainNames(parsed(withLongerNames(line), line, revive))
-      : parsed(line, line, revive, hasEscapedKey ? undefined : readsLong)
+    return parsed(line, revive, hasEscapedKey ? undefined : readsLong)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new JsonLineError(line, new SyntaxError('JSON is nested deeper than the stack allows'))
   }
 }
 
-/** @param line For errors. */
-function parsed(text: string, line: string, revive: Reviver, readsLong?: RegExp): unknown {
+function parsed(line: string, revive: Reviver, readsLong?: RegExp): unknown {
   try {
     const isRevived =
       revive === decimalsAsText ||
-      (SIXTEEN_DIGITS.test(text) && LONG_DIGITS.test(text) && readsLong?.test(text) !== false) ||
-      (text.length > 15 && isDigit(text.charCodeAt(0)))
-    return isRevived ? JSON.parse(text, revive) : JSON.parse(text)
+      (SIXTEEN_DIGITS.test(line) && LONG_DIGITS.test(line) && readsLong?.test(line) !== false) ||
+      (line.length > 15 && isDigit(line.charCodeAt(0)))
+    return isRevived ? JSON.parse(line, revive) : JSON.parse(line)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    const repaired = text.replaceAll(TEXT_OR_NO_NUMBER, withoutNames)
-    if (repaired === text) throw new JsonLineError(line, error)
+    const repaired = line.replaceAll(TEXT_OR_NO_NUMBER, withoutNames)
+    if (repaired === line) throw new JsonLineError(line, error)
     try {
       return JSON.parse(repaired, revive)
     } catch {
       throw new JsonLineError(line, error)
     }
   }
-}
-
-/**
- * Works around a bug in V8 13.6 (Node 24): JSON.parse compares an escaped key's source text, cut to its decoded length,
- * with the key that an earlier object had in that position. So after the key `a\`, it reads `"a\n"` as that key. With a
- * suffix longer than the key, the cut falls inside the suffix, and matches no key.
- */
-function withLongerNames(line: string): string {
-  return line.replaceAll(TEXT, (text, colon: string | undefined) => {
-    if (colon === undefined || !text.includes('\\')) return text
-    const end = text.lastIndexOf('"')
-    return `${text.slice(0, end)}\ue001${'\ue000'.repeat(end)}\ue001${text.slice(end)}`
-  })
-}
-
-function withPlainNames(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) return value.map(withPlainNames)
-  return Object.fromEntries(
-    Object.entries(value).map(([name, member]) => [name.replace(KEY_SUFFIX, ''), withPlainNames(member)]),
-  )
 }
 
 function withoutNames(match: string): string {
@@ -204,7 +171,7 @@ function recordRounding(key: string, value: unknown, context?: { source?: string
   const revived = exact(key, value, context)
   const source = context?.source ?? ''
   if (typeof revived === 'number' && !(source in PLACEHOLDERS) && isRounded(source, revived))
-    rounded ??= { key: key.replace(KEY_SUFFIX, ''), source }
+    rounded ??= { key, source }
   return revived
 }
 

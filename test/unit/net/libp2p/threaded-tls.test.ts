@@ -3,14 +3,12 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
-import { MessagePort } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { startTls } from '../../../../src/net/libp2p/tls/start-tls.ts'
 import { openTls, type SecureSocket } from '../../../../src/net/libp2p/tls/threaded-tls.ts'
 import { readRecords } from '../../../../src/net/rpc/tls-records.ts'
 import { makeCertificate } from '../../../../src/net/security/certificate.ts'
 import { TLS_OPTIONS } from '../../../../src/net/security/tls-options.ts'
-import { TRANSFERS_SOCKETS } from '../../../support/net/socket-transfer.ts'
 
 const DATA = randomBytes(4 * 2 ** 20)
 const { signal } = new AbortController()
@@ -72,7 +70,7 @@ test('without the thread hint, both ends run TLS on the main thread and batch th
 
 test('with the thread hint, both ends run TLS in a thread, see the certificates, and flush before closing', async () => {
   const { a, b, inThread } = await pair(true)
-  expect(inThread).toEqual([TRANSFERS_SOCKETS, TRANSFERS_SOCKETS])
+  expect(inThread).toEqual([true, true])
   expect([a, b].map(each => each.getPeerX509Certificate()?.fingerprint)).toEqual(
     [LISTENER, DIALLER].map(({ cert }) => new X509Certificate(String(cert)).fingerprint),
   )
@@ -84,13 +82,12 @@ test('a listener that does not support the thread hint accepts a threaded dialle
   await deliversAndCloses(a, b)
 })
 
-test('TLS falls back to the main thread when Node cannot transfer the socket', async () => {
-  using _ = vi.spyOn(MessagePort.prototype, 'postMessage').mockImplementation(() => {
-    throw new Error('not transferable')
-  })
-  const { a, b, inThread } = await pair(true)
-  expect(inThread).toEqual([false, false])
-  await deliversAndCloses(a, b)
+test('a socket that has closed before the handshake is not handed to a thread', async () => {
+  const [out] = await sockets()
+  out.destroy()
+  const secured = await openTls(out, DIALLER, { isThreaded: true, signal })
+  secured.on('error', () => {}).destroy()
+  expect(secured).toBeInstanceOf(TLSSocket)
 })
 
 test('a paused reader applies backpressure to the writer, which continues when reading resumes', async () => {
@@ -118,5 +115,5 @@ test('a malformed or missing ClientHello closes only its own connection', async 
   const [silent, waiting] = await sockets()
   silent.end()
   await expect(listen(waiting)).rejects.toThrow('closed')
-  expect((await pair(true)).inThread).toEqual([TRANSFERS_SOCKETS, TRANSFERS_SOCKETS])
+  expect((await pair(true)).inThread).toEqual([true, true])
 })

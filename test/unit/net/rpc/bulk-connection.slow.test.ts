@@ -7,7 +7,6 @@ import { TrafficWindow } from '../../../../src/base/process/traffic-window.ts'
 import { BULK_PROTOCOL } from '../../../../src/net/hello.ts'
 import type { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
 import { BulkLane } from '../../../../src/net/rpc/bulk-lane.ts'
-import { TRANSFERS_SOCKETS } from '../../../support/net/socket-transfer.ts'
 import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const MIB = 1 << 20
@@ -145,7 +144,7 @@ test('heavy traffic moves to a threaded connection, where bodies arrive intact o
   using attach = vi.spyOn(BulkLane.prototype, 'attach')
   await fetches(a, b, 4 * MIB)
   await until(() => expect(attach).toHaveBeenCalledTimes(2))
-  expect(serve).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 2 : 0)
+  expect(serve).toHaveBeenCalledTimes(2)
 
   await Promise.all([70_000, 4 * MIB, 3 * MIB].flatMap(bytes => [fetches(a, b, bytes), fetches(b, a, bytes)]))
   await a.call(b.self, push, null, { body: bodyOf(DATA) })

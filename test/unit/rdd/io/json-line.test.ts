@@ -36,7 +36,7 @@ describe('a line of JSON', () => {
   })
 
   test('has the right escaped keys, regardless of the objects parsed before', () => {
-    // What JSON.parse itself makes of these depends on the first one.
+    // Up to Node 26.12.0, what JSON.parse makes of these depends on the first one.
     const lines = [
       '{"first":1,"\\\\":2}',
       '{"first":1,"\\n":2}',
