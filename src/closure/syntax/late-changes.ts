@@ -117,7 +117,7 @@ function bindingAt(site: Site): Binding | undefined {
     path && { site, path, value }
   if (node.type === 'AssignmentExpression' && node.operator === '=')
     return binding(pathOf(node.left), node.right)
-  if (node.type === 'CallExpression' && ['set', 'push'].includes(memberName(node.callee)))
+  if (node.type === 'CallExpression' && ['set', 'getOrInsert', 'push'].includes(memberName(node.callee)))
     return binding(pathOf(node.callee)?.with(-1, ''), node.arguments.at(-1))
   if (node.type !== 'VariableDeclarator') return undefined
   const statement = parent?.parent?.node.type

@@ -11,9 +11,13 @@ export interface Mutation {
   method?: string
 }
 
-export const MUTATING_METHODS = new Set(
-  'push pop shift unshift splice sort reverse fill copyWithin set add delete clear'.split(' '),
-)
+/** They return a map's entry, and first add it if it is missing. */
+export const INSERTING_LOOKUPS = ['getOrInsert', 'getOrInsertComputed']
+
+export const MUTATING_METHODS = new Set([
+  ...'push pop shift unshift splice sort reverse fill copyWithin set add delete clear'.split(' '),
+  ...INSERTING_LOOKUPS,
+])
 
 /** Returns the mutations of this node, without those of its children. */
 export function mutationsBy(node: AnyNode): [variable: Identifier, mutation: Mutation][] {

@@ -1,5 +1,5 @@
 import type { AnyNode } from 'acorn'
-import { MUTATING_METHODS } from './mutations.ts'
+import { INSERTING_LOOKUPS, MUTATING_METHODS } from './mutations.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
 
 /** A syntax node with its surroundings. */
@@ -46,11 +46,13 @@ function isAssigned({ node, parent }: Site): boolean {
   return around.type === 'UpdateExpression' || around.type === 'ArrayPattern'
 }
 
+const LOOKUPS = new Set(['get', 'at', ...INSERTING_LOOKUPS])
+
 /** `['state', 'rows', '']` for `state.rows[i]` or `state.rows.get(i)`. Undefined unless it begins with a variable. */
 export function pathOf(node: AnyNode | undefined): string[] | undefined {
   if (node?.type === 'Identifier') return [node.name]
   if (node?.type === 'ThisExpression') return ['this']
-  const isLookup = node?.type === 'CallExpression' && ['get', 'at'].includes(memberName(node.callee))
+  const isLookup = node?.type === 'CallExpression' && LOOKUPS.has(memberName(node.callee))
   const member = isLookup ? node.callee : node
   if (member?.type !== 'MemberExpression') return undefined
   return pathOf(member.object)?.concat(isLookup ? '' : memberName(member))

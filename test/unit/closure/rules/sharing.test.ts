@@ -193,6 +193,8 @@ describe('the check for mutation of captured values', () => {
     ['totals', x => delete totals[x]],
     ['totals', x => Object.assign(totals, x)],
     ['groups', x => groups.get(x).push(x)],
+    ['groups', x => groups.getOrInsert(x, 1)],
+    ['groups', x => groups.getOrInsertComputed(x, () => []).push(x)],
     ['stats', x => stats.ids.add(x)],
   ])('warns about %s in %s', (name, fn) => {
     expect(warningsOf(fn)).toMatch(new RegExp(`test\\.ts:\\d+: modifying ${name} changes a copy`))
