@@ -4,7 +4,7 @@ export interface DiskStats {
   bavail: number
   /** The preferred I/O size, which can be as large as a megabyte. */
   bsize: number
-  /** The unit of the block counts. Older Node versions do not report it. */
+  /** The unit of the block counts, where the system reports one. */
   frsize?: number
 }
 

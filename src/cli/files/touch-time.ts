@@ -1,4 +1,5 @@
 import { invalidOption } from '../../base/errors.ts'
+import { succeeds } from '../../base/fallbacks.ts'
 
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']
 
@@ -45,8 +46,7 @@ function timeOf(text: string): number | undefined {
 
 /** Rejects 30 February, which Date.parse() would turn into 2 March. */
 function isDay(...[year, month, day]: (string | number | undefined)[]): boolean {
-  const [y, m, d] = [Number(year), Number(month), Number(day)]
-  return m >= 1 && m <= 12 && d >= 1 && d <= new Date(Date.UTC(y, m, 0)).getUTCDate()
+  return succeeds(() => new Temporal.PlainDate(Number(year), Number(month), Number(day)))
 }
 
 function withColon(zone: string): string {

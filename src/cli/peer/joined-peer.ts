@@ -186,13 +186,11 @@ async function startJoinedPeer(
   parts: JoinedPeerParts,
 ): Promise<JoinedPeer> {
   const { addresses, signal } = parts
-  const key = Buffer.from(await directory.meshKey()).toString('hex')
+  const key = (await directory.meshKey()).toHex()
   const keyFile = join(directory.dataDirectory(name), 'mesh.key')
   // After a rotation that left this peer out. Only a key that the mesh has just accepted replaces the peer's own.
   const hasOldKey =
-    parts.status !== undefined &&
-    existsSync(keyFile) &&
-    Buffer.from(await readMeshKeyFile(keyFile)).toString('hex') !== key
+    parts.status !== undefined && existsSync(keyFile) && (await readMeshKeyFile(keyFile)).toHex() !== key
   const serving = (await directory.peers()).find(peer => peer.name === name)
   if (serving !== undefined && !hasOldKey) return { ...serving, started: false }
   // An interrupted join may have left a process that does not serve yet.

@@ -12,7 +12,7 @@ const REEXPORT = /\bexport\s[^;'"]*?\bfrom\s*['"](\.[^'"]*)['"]/g
  * This searches the text of sources and declaration files, and runs only when the import would else fail.
  */
 export function exportsType(specifier: string, name: string): boolean {
-  const word = `${name.replaceAll(/[^\p{ID_Continue}]/gu, '\\$&')}(?![\\w$])`
+  const word = `${RegExp.escape(name)}(?![\\w$])`
   const declaration = new RegExp(
     name === 'default'
       ? String.raw`\bexport\s+default\s+interface\b`

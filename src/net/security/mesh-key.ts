@@ -36,7 +36,7 @@ export async function replaceMeshKeyFile(
   const isPresent = (each: Uint8Array): boolean =>
     present !== undefined && Buffer.compare(present, each) === 0
   if (!former.some(isPresent)) return isPresent(key)
-  await replaceSecretFile(path, Buffer.from(key).toString('hex'))
+  await replaceSecretFile(path, key.toHex())
   return true
 }
 

@@ -23,7 +23,7 @@ export async function createSecretFile(
   const directory = dirname(path)
   const draft = draftOf(path)
   try {
-    await writeFile(draft, `${Buffer.from(secret).toString('hex')}\n`, {
+    await writeFile(draft, `${secret.toHex()}\n`, {
       flag: 'wx',
       mode: 0o600,
       flush: true,

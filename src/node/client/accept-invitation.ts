@@ -37,7 +37,7 @@ export async function acceptInvitation(
   const { meshKey, address } = await redeemFrom(pending, invitation, options)
   const joined = { ...before, meshTag, addresses: [address] }
   await directory.writeJoined(joined)
-  await replaceSecretFile(directory.keyFile, Buffer.from(meshKey).toString('hex'))
+  await replaceSecretFile(directory.keyFile, meshKey.toHex())
   await directory.writeJoined({ ...joined, accepted })
   await rm(pending, { recursive: true, force: true })
   return { ...joined, accepted }

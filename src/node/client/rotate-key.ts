@@ -71,7 +71,7 @@ export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> 
   await replaceMeshKeyFile(keyFile, [oldKey], oldKey)
 
   const newKey = newMeshKey()
-  const rotation = { round: Math.max(...rounds) + 1, key: Buffer.from(newKey).toString('hex') }
+  const rotation = { round: Math.max(...rounds) + 1, key: newKey.toHex() }
   const everywhere = async (step: KeyStep['step']): Promise<void> => {
     const spared = [access.requester().client, ...Array.from(holders, ({ peerId }) => peerId)]
     await askAll(

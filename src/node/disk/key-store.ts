@@ -40,7 +40,7 @@ export class KeyStore {
 
   /** The caller holds the lock of the directory. @throws NOT_A_MESH, DATA_DIR_INVALID */
   static async open(directory: string): Promise<KeyStore> {
-    const current = Buffer.from(await readMeshKey(directory)).toString('hex')
+    const current = (await readMeshKey(directory)).toHex()
     const { round, accepted } = await readRotation(directory)
     // A key that was copied here manually replaces all keys that the peer accepted before.
     return new KeyStore(resolve(directory), {

@@ -64,5 +64,5 @@ function csvCells({ delimiter, nullText, quote, escape, quotesAll }: CopyOptions
 }
 
 function anyOf(chars: string): RegExp {
-  return new RegExp(`[${chars.replaceAll(/\W/g, '\\$&')}]`, 'g')
+  return new RegExp(`[${RegExp.escape(chars)}]`, 'g')
 }

@@ -41,7 +41,7 @@ function pictureOf(value: unknown): Bundle | undefined {
     Object.entries(PICTURES).find(([, start]) => start.equals(value.subarray(0, start.length))) ?? []
   if (type === undefined) return undefined
   return {
-    [type]: Buffer.from(value).toString('base64'),
+    [type]: value.toBase64(),
     'text/plain': `a picture of ${humanBytes(value.length)}`,
   }
 }

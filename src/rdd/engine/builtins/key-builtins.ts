@@ -99,7 +99,7 @@ function textOf(value: unknown): string {
   // A table stores half a surrogate pair as U+FFFD.
   if (typeof value === 'string') return JSON.stringify(value.toWellFormed())
   if (value instanceof Date) return value.toJSON()
-  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`
+  if (value instanceof Uint8Array) return `0x${value.toHex()}`
   // String() rounds the digits of a large number.
   return String(typeof value === 'number' && Number.isInteger(value) ? BigInt(value) : value)
 }

@@ -98,7 +98,7 @@ function writtenObject(value: object, place: ValuePath): string | undefined {
     return objectText(value as Record<string, unknown>, place)
   if (value instanceof Uint8Array) {
     place.onBytes?.()
-    return JSON.stringify(Buffer.from(value).toString('base64'))
+    return JSON.stringify(value.toBase64())
   }
   if (types.isTypedArray(value)) return arrayText([...value], place)
   if (types.isSet(value)) return arrayText([...value], place)
