@@ -7,11 +7,13 @@ import { fileURLToPath } from 'node:url'
 import { attach, MESH_DIRECTORY, MeshDirectory, type Mesh } from '../../src/node/index.ts'
 import type { TaskIsolation } from '../../src/node/control.ts'
 import type { LocalPeer } from '../../src/node/disk/mesh-directory.ts'
+import { nodeOf } from '../../test/support/releases/own-node.ts'
 import { timeMs } from './figures.ts'
 
 /** A version of Shoal: its command and its client. */
 export interface Build {
   program: string
+  /** Its client in this process. SQL on a release needs a `SqlClient` instead. */
   attach: typeof attach
   /** The environment of its peers. @default that of this process */
   env?: NodeJS.ProcessEnv
@@ -95,6 +97,11 @@ export class BenchMesh implements AsyncDisposable {
     }
   }
 
+  /** The `shoal` command of its build. */
+  get program(): string {
+    return this.#build.program
+  }
+
   /** Another client, which counts as another program. */
   async attach(): Promise<Mesh> {
     const peers = this.peers.flatMap(({ addresses }) => addresses)
@@ -126,7 +133,7 @@ export class BenchMesh implements AsyncDisposable {
 
   /** Runs a `shoal` command against this mesh. @returns its output */
   async command(...args: string[]): Promise<string> {
-    return await run([this.#build.program, ...args], process.env, this.directory)
+    return await run([this.program, ...args], process.env, this.directory, nodeOf(this.program))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -156,7 +163,7 @@ async function shoal(args: string[], { program, env: base = process.env }: Build
     profiles === undefined || args[0] !== 'up'
       ? base
       : { ...base, NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` }
-  await run([program, ...args], env)
+  await run([program, ...args], env, undefined, nodeOf(program))
 }
 
 /** Runs a Node script to its end and returns what it printed. */
@@ -164,8 +171,9 @@ export async function run(
   args: string[],
   env: NodeJS.ProcessEnv = process.env,
   cwd?: string,
+  node = process.execPath,
 ): Promise<string> {
-  const child = spawn(process.execPath, args, { env, cwd, stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(node, args, { env, cwd, stdio: ['ignore', 'pipe', 'inherit'] })
   const done = Promise.withResolvers<number | null>()
   child.on('error', done.reject)
   child.on('close', done.resolve)

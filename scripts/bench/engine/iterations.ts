@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import { median, type Figures } from '../figures.ts'
 import { JOB_TIMEOUT_MS, treeSeconds } from '../peers/engine.ts'
@@ -89,6 +90,7 @@ async function startClient(build: Build): Promise<Client> {
   await using stack = new AsyncDisposableStack()
   const bench = stack.use(await BenchMesh.start({ peers: 3, workers: 1, memory: '1gb', http: false, build }))
   const client = fork(join(import.meta.dirname, 'loop-client-main.ts'), [build.program], {
+    execPath: nodeOf(build.program),
     cwd: bench.directory,
   })
   stack.defer(() => void client.kill('SIGKILL'))

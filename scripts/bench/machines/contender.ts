@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { z } from 'zod'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 import { CHECKOUT } from '../bench-mesh.ts'
 import { CLIENT, keptLab, Lab, trafficAt, type LabOptions, type PeerOptions } from '../network/lab.ts'
 import type { Reply, Request } from './client-main.ts'
@@ -87,11 +88,11 @@ export class Contender implements Disposable {
   async ask(request: Request): Promise<Reply> {
     this.#client ??= new HostProcess(
       `the client of ${this.name}`,
-      this.lab.fork(CLIENT, [
-        join(import.meta.dirname, 'client-main.ts'),
-        this.program,
-        String(this.setup.plannedWorkers ?? 1),
-      ]),
+      this.lab.fork(
+        CLIENT,
+        [join(import.meta.dirname, 'client-main.ts'), this.program, String(this.setup.plannedWorkers ?? 1)],
+        nodeOf(this.program),
+      ),
     )
     return await this.#client.ask(request)
   }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 /** The longest request loads a large table. */
 const TIMEOUT_MS = 3_600_000
 
-/** A process on a host of a lab, which answers one request at a time with `serve`. */
+/** A process, such as one on a host of a lab, which answers one request at a time with `serve`. */
 export class HostProcess<Request extends object, Reply> implements Disposable {
   readonly #name: string
   readonly #child: ChildProcess

@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 import { CLIENT } from '../network/lab.ts'
 import { Contender, keptContender } from './contender.ts'
 
@@ -35,7 +36,7 @@ export function keep(folder: string, contenders: readonly Contender[], data: Kep
     const script = join(folder, `client-${at + 1}`)
     const words = lab.launcher(CLIENT).map(word => `'${word.replaceAll("'", `'\\''`)}'`)
     writeFileSync(script, `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 })
-    console.log(`    ${script} node ${program} status
+    console.log(`    ${script} ${nodeOf(program)} ${program} status
       runs a command on the client's host of ${name}, whose logs are in ${lab.directory}`)
   }
 }

@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 import { Cgroup } from './cgroup.ts'
 
 const SHOAL = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
@@ -139,8 +140,8 @@ export class Lab implements Disposable {
   }
 
   /** Starts Node on a host, with a channel for messages. */
-  fork(host: number, args: readonly string[]): ChildProcess {
-    return spawn(...this.#nodeOn(host, args), {
+  fork(host: number, args: readonly string[], node?: string): ChildProcess {
+    return spawn(...this.#nodeOn(host, args, node), {
       cwd: this.directory,
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       serialization: 'advanced',
@@ -207,9 +208,9 @@ export class Lab implements Disposable {
     return join(this.directory, 'p1', 'mesh.key')
   }
 
-  #nodeOn(host: number, args: readonly string[]): [command: string, args: string[]] {
+  #nodeOn(host: number, args: readonly string[], node = process.execPath): [command: string, args: string[]] {
     const [command = '', ...words] = this.launcher(host)
-    return [command, [...words, 'timeout', String(LIFETIME_SECONDS), process.execPath, ...args]]
+    return [command, [...words, 'timeout', String(LIFETIME_SECONDS), node, ...args]]
   }
 
   /** The peer shares neither a pipe nor a terminal with this process, so that it can be kept. */
@@ -221,7 +222,8 @@ export class Lab implements Disposable {
     const outputFile = join(this.directory, `${name}.out`)
     const errorFile = join(this.directory, `${name}.err`)
     const outputs = [openSync(outputFile, 'w'), openSync(errorFile, 'w')]
-    const peer = spawn(...this.#nodeOn(host, [program, 'peer', ...files, ...options, ...joining, ...flags]), {
+    const args = [program, 'peer', ...files, ...options, ...joining, ...flags]
+    const peer = spawn(...this.#nodeOn(host, args, nodeOf(program)), {
       cwd: this.directory,
       stdio: ['ignore', ...outputs],
       detached: true,

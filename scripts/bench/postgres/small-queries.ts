@@ -5,6 +5,7 @@ import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 import { BenchMesh, residentBytes, withWorkers } from '../bench-mesh.ts'
 import { median, ms, timeMs, type Figures } from '../figures.ts'
 import { onRelease, RELEASE_NAME, sidesOf, type Side } from '../releases/previous-release.ts'
+import { SqlClient } from '../releases/sql-client.ts'
 import { Judge } from '../tpch/judge.ts'
 import { connect, urlOf } from './connection.ts'
 import { createTables, SHOPS, SMALL_QUERIES } from './dashboard.ts'
@@ -48,9 +49,13 @@ export async function library(figures: Figures): Promise<void> {
   const times = await onRelease(async build => {
     await using ours = await BenchMesh.start({ peers: 3, workers: 1 })
     await using theirs = await BenchMesh.start({ peers: 3, workers: 1, build })
-    const meshes = { ours: ours.mesh, theirs: theirs.mesh }
-    for (const mesh of Object.values(meshes)) await mesh.execute(SHOPS)
-    return await alternated((side, run) => meshes[side].sql(SMALL_QUERIES['distinct values'](run)).collect())
+    using ourClient = await SqlClient.start(ours)
+    using theirClient = await SqlClient.start(theirs)
+    const clients = { ours: ourClient, theirs: theirClient }
+    for (const client of Object.values(clients)) await client.call('execute', SHOPS)
+    return await alternated((side, run) =>
+      clients[side].call('collect', SMALL_QUERIES['distinct values'](run)),
+    )
   })
   figures.add({
     name: `in the library, against ${RELEASE_NAME}: first / warm`,

@@ -7,6 +7,7 @@ import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import { measured, type Contender, type Engine } from '../peers/engine.ts'
 import { installedEngines, PYTHON, startProcess } from '../peers/other-engine.ts'
 import { NODE } from '../peers/report.ts'
+import { SqlClient } from '../releases/sql-client.ts'
 import {
   CHOSEN_DAY,
   RECORD_JOBS,
@@ -19,7 +20,7 @@ import {
 } from './jobs.ts'
 import { savedAnswer } from './record-files.ts'
 import { DUCKDB, SPARK, statementsOf } from './record-sql.ts'
-import { SHOAL_JOBS, TABLE } from './shoal-jobs.ts'
+import { TABLE } from './shoal-jobs.ts'
 
 /** With one worker each. The SQL engines have as many threads. */
 const PEERS = 3
@@ -105,17 +106,20 @@ async function startOther(
 
 /** Storing the inputs in the mesh is not measured, nor is fetching the saved files. */
 async function startShoal(name: string, build: Build, variant?: Variant): Promise<Engine<RecordOrder>> {
-  const bench = await BenchMesh.start({ peers: PEERS, workers: 1, build })
-  const pids = bench.peers.map(({ pid }) => pid)
-  const access = { peers: bench.peers.flatMap(({ addresses }) => addresses), meshKey: await bench.meshKey() }
-  const warnings = new Set<string>()
+  await using stack = new AsyncDisposableStack()
+  const bench = stack.use(await BenchMesh.start({ peers: PEERS, workers: 1, build }))
+  const client = stack.use(await SqlClient.start(bench))
+  stack.defer(async () => {
+    for (const text of await client.call('warnings')) console.log(`    ${name} warned: ${text}`)
+  })
+  const pids = [client, ...bench.peers].map(({ pid }) => pid)
   const stored = new Set<string>()
   async function store(order: RecordOrder, input: Input): Promise<string> {
     const path = `/${input}`
     if (stored.has(path)) return path
     if (input === TABLE_OF_DAYS) {
       const events = await store(order, 'events.parquet')
-      await bench.mesh.execute(`create table ${input} partitioned by (day) as from '${events}'`)
+      await client.call('execute', `create table ${input} partitioned by (day) as from '${events}'`)
     } else {
       const at = RECORD_JOBS[order.job].inputs.indexOf(input)
       await bench.mesh.fs.put(path, createReadStream(order.inputs[at]!))
@@ -123,9 +127,9 @@ async function startShoal(name: string, build: Build, variant?: Variant): Promis
     stored.add(path)
     return path
   }
-  return {
+  return Object.assign(stack.move(), {
     name,
-    async run(order) {
+    async run(order: RecordOrder) {
       const [first, ...others] = RECORD_JOBS[order.job].inputs
       const inputs: RecordOrder['inputs'] = [await store(order, first)]
       for (const input of others) inputs.push(await store(order, input))
@@ -136,30 +140,22 @@ async function startShoal(name: string, build: Build, variant?: Variant): Promis
         isByHand: variant === 'by-hand',
       }
       // Each turn is a program of its own, or it would find the map outputs of the turn before.
-      await using mesh = await build.attach({
-        ...access,
-        ...(variant && { optimize: false }),
-        onWarning: text => warnings.add(text),
-      })
+      await client.call('attach', variant && { optimize: false })
       const turn = await measured(pids, async () => {
-        const answer = await SHOAL_JOBS[order.job](mesh, placed)
+        const answer = await client.call('recordJob', placed)
         return answer === undefined ? [] : [answer]
       })
       if (RECORD_JOBS[order.job].saves === undefined) return turn
-      return { ...turn, answer: await takeSaved(bench, order) }
+      return { ...turn, answer: await takeSaved(bench, client, order) }
     },
-    async [Symbol.asyncDispose]() {
-      for (const text of warnings) console.log(`    ${name} warned: ${text}`)
-      await bench[Symbol.asyncDispose]()
-    },
-  }
+  })
 }
 
 /** Checks what a job has saved in the mesh, and removes it. */
-async function takeSaved({ mesh }: BenchMesh, order: RecordOrder): Promise<number[]> {
+async function takeSaved({ mesh }: BenchMesh, client: SqlClient, order: RecordOrder): Promise<number[]> {
   if (order.job === 'json-table') {
-    await mesh.table(TABLE).saveAsParquet(OUTPUT)
-    await mesh.execute(`drop table ${TABLE}`)
+    await client.call('saveAsParquet', TABLE, OUTPUT)
+    await client.call('execute', `drop table ${TABLE}`)
   }
   await using folder = await tempFolder('bench-output')
   for (const { path } of await mesh.fs.ls(OUTPUT))

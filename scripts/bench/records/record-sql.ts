@@ -1,4 +1,4 @@
-import { quotedString } from '@duckdb/node-api'
+import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 import {
   CHOSEN_DAY,
   RECORD_JOBS,
@@ -26,16 +26,16 @@ export const DUCKDB: Dialect = {
   listSum: (list, term) => `cast(list_sum(list_transform(${list}, lambda item: ${term})) as bigint)`,
   view(name, input, path, columns) {
     const types = Object.entries(columns).map(([column, type]) => `${column}: '${DUCKDB.typeName(type)}'`)
-    const typed = `${quotedString(path)}, columns = {${types.join(', ')}}`
+    const typed = `${literal(path)}, columns = {${types.join(', ')}}`
     const readers = {
       jsonl: `read_ndjson(${typed})`,
       csv: `read_csv(${typed}, header = true, auto_detect = false)`,
-      parquet: `read_parquet(${quotedString(input === TABLE_OF_DAYS ? `${path}/*/*.parquet` : path)})`,
+      parquet: `read_parquet(${literal(input === TABLE_OF_DAYS ? `${path}/*/*.parquet` : path)})`,
     }
     return `create or replace temporary view ${name} as from ${readers[FORMATS[input]]}`
   },
   save: (query, format, folder) =>
-    `copy (${query}) to ${quotedString(folder)} (format ${format}, per_thread_output)`,
+    `copy (${query}) to ${literal(folder)} (format ${format}, per_thread_output)`,
 }
 
 export const SPARK: Dialect = {
@@ -46,11 +46,11 @@ export const SPARK: Dialect = {
   listSum: (list, term) => `aggregate(${list}, 0L, (total, item) -> total + ${term})`,
   view(name, input, path, columns) {
     const format = FORMATS[input] === 'jsonl' ? 'json' : FORMATS[input]
-    const source = `using ${format} options (path ${quotedString(path)}, header true)`
+    const source = `using ${format} options (path ${literal(path)}, header true)`
     return `create or replace temporary view ${name} (${fieldList(SPARK, columns)}) ${source}`
   },
   save: (query, format, folder) =>
-    `insert overwrite directory ${quotedString(folder)} using ${format} options (header true) ${query}`,
+    `insert overwrite directory ${literal(folder)} using ${format} options (header true) ${query}`,
 }
 
 const FORMATS = {

@@ -7,7 +7,7 @@ import { WIDE_PROGRAMS } from './wide-programs.ts'
 
 export const TABLE = 'saved'
 
-interface ShoalOrder extends PlacedOrder {
+export interface ShoalOrder extends PlacedOrder {
   isByHand: boolean
 }
 

@@ -2,6 +2,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 import { BenchMesh, type Build } from '../bench-mesh.ts'
 import { JOB_TIMEOUT_MS, treeSeconds, type Cost } from '../peers/engine.ts'
 import type { Request } from './client-main.ts'
@@ -23,6 +24,7 @@ export async function startContestant(name: string, build: Build, inputs: string
     await BenchMesh.start({ peers: 3, workers: 1, memory: '1gb', http: false, build: { ...build, env } }),
   )
   const client = fork(join(import.meta.dirname, 'client-main.ts'), [build.program, inputs], {
+    execPath: nodeOf(build.program),
     cwd: bench.directory,
     env,
     serialization: 'advanced',

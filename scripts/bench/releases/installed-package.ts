@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { linkOwnNode } from '../../../test/support/releases/own-node.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const TIMEOUT_MS = 900_000
@@ -18,13 +19,15 @@ export async function packCheckout(folder: string, root = ROOT): Promise<string>
   return join(folder, tarball!)
 }
 
-/** Packs a commit with the dependencies and build tools of its own lock file. @returns the tarball */
-export async function packCommit(folder: string, commit: string): Promise<string> {
+/** Packs a commit with the dependencies and build tools of its own lock file, and installs it. @returns its `shoal` command */
+export async function installCommit(folder: string, commit: string): Promise<string> {
   const clone = join(folder, 'clone')
   await run(ROOT, 'git', 'clone', '--shared', '--no-checkout', '.', clone)
   await run(clone, 'git', 'checkout', commit)
   await run(clone, 'npm', 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit')
-  return await packCheckout(join(folder, 'packed'), clone)
+  const program = await install(join(folder, 'project'), await packCheckout(join(folder, 'packed'), clone))
+  linkOwnNode(program, clone)
+  return program
 }
 
 /** Installs a tarball in a new project. @returns the path of its `shoal` command */

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { nodeOf } from '../../../test/support/releases/own-node.ts'
 
 /** The processes whose start is measured. `program` is always the `shoal` command of a build. */
 
@@ -17,7 +18,7 @@ interface Place {
 /** Starts the only peer of a new mesh, and waits until it serves its web UI, which it loads last. */
 export async function startPeer(program: string, place: Place): Promise<AsyncDisposable & { pid: number }> {
   const args = [program, 'peer', '--workers', '1', '--no-mdns', '--log', 'peer.log']
-  const peer = spawn(process.execPath, args, {
+  const peer = spawn(nodeOf(program), args, {
     ...place,
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: TIMEOUT_MS,
@@ -56,7 +57,7 @@ export async function runOneTask(program: string, place: Place): Promise<void> {
 async function runProgram(program: string, body: string, place: Place): Promise<string> {
   const library = new URL('library.js', pathToFileURL(program))
   const args = ['--input-type=module', '--eval', `import * as shoal from ${JSON.stringify(library)}\n${body}`]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { ...place, timeout: TIMEOUT_MS })
+  const { stdout } = await promisify(execFile)(nodeOf(program), args, { ...place, timeout: TIMEOUT_MS })
   return stdout.trim()
 }
 

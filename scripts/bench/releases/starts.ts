@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { childrenOf, cpuSeconds } from '../bench-mesh.ts'
 import { median, type Figures } from '../figures.ts'
-import { install, packCheckout, packCommit } from './installed-package.ts'
+import { install, installCommit, packCheckout } from './installed-package.ts'
 import { PREVIOUS_RELEASE, sidesOf, type BaselineOptions, type Side } from './previous-release.ts'
 import { cleanEnvironment, runLocalQuery, runOneTask, startPeer } from './started-processes.ts'
 
@@ -30,7 +30,10 @@ export async function starts(figures: Figures, options: StartsOptions): Promise<
   const commit = baselineCommit ?? PREVIOUS_RELEASE.commit
   const programs = {
     ours: await install(pathOf('ours'), tarball ?? (await packCheckout(pathOf('checkout')))),
-    theirs: await install(pathOf('theirs'), baselineTarball ?? (await packCommit(pathOf('release'), commit))),
+    theirs:
+      baselineTarball === undefined
+        ? await installCommit(pathOf('theirs'), commit)
+        : await install(pathOf('theirs'), baselineTarball),
   }
   const runs: { side: Side; cache: string; costs: Costs }[] = []
   for (let round = 0; round < options.rounds; round++)

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { udf, type Mesh } from '../../../src/index.ts'
+import { udf } from '../../../src/index.ts'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import { interleaved, ms, type Figures } from '../figures.ts'
 import { onRelease, PREVIOUS_RELEASE } from '../releases/previous-release.ts'
+import { SqlClient } from '../releases/sql-client.ts'
 import { processorSeconds } from '../support/processor-time.ts'
 import { Judge } from '../tpch/judge.ts'
+import { bestItems } from './best-items.ts'
 
 interface FunctionsOptions {
   rows: number[]
@@ -65,6 +67,7 @@ export async function functions(
     const file = join(folder.path, 'events.parquet')
     await generateEvents(file, count)
     await using bench = await meshWith(file, CHECKOUT)
+    bench.mesh.registerTable('events', '/events.parquet')
     const contest = { figures, rounds, title: `${count.toLocaleString('en')} rows` }
     const ours = (sql: string) => bench.mesh.sql(sql, { ...options, functions: FUNCTIONS })
     const theirs = (sql: string) => bench.mesh.sql(sql, options)
@@ -95,6 +98,8 @@ export async function functions(
     if (!baseline) continue
     await onRelease(async build => {
       await using old = await meshWith(file, build)
+      using client = await SqlClient.start(old)
+      await client.call('registerTable', 'events', '/events.parquet')
       await compare(contest, 'SQL → function → SQL', RDD_TARGET, {
         ours: {
           bench,
@@ -103,23 +108,11 @@ export async function functions(
         theirs: {
           bench: old,
           name: `an RDD in ${PREVIOUS_RELEASE.version}`,
-          run: () => throughRdd(old.mesh),
+          run: () => client.call('bestItemsThroughRdd'),
         },
       })
     })
   }
-}
-
-function bestItems(from: string): string {
-  return `select item, count(*) as n, sum(cents)::bigint as cents from ${from} group by 1 order by cents desc, 1 limit 10`
-}
-
-/** The RDD gets only the columns that it needs. */
-async function throughRdd(mesh: Mesh): Promise<unknown> {
-  const items = mesh
-    .sql<{ url: string; cents: number }>('select url, cents from events', options)
-    .map(({ url, cents }) => ({ item: url.split('?')[0], cents }))
-  return await mesh.sql(bestItems('items'), { ...options, tables: { items } }).collect()
 }
 
 interface Contender {
@@ -160,7 +153,6 @@ async function meshWith(file: string, build: Build): Promise<BenchMesh> {
   await using stack = new AsyncDisposableStack()
   const bench = stack.use(await BenchMesh.start({ peers: 3, workers: 1, memory: '2gb', build }))
   await bench.mesh.fs.upload(file, '/events.parquet')
-  bench.mesh.registerTable('events', '/events.parquet')
   stack.move()
   return bench
 }

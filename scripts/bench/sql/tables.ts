@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { quotedString, version } from '@duckdb/node-api'
 import { sleep } from '../../../src/base/index.ts'
 import { humanBytes } from '../../../src/base/units.ts'
-import { BenchMesh, CHECKOUT, cpuSeconds, peakResidentBytes, withWorkers } from '../bench-mesh.ts'
+import { BenchMesh, CHECKOUT, cpuSeconds, peakResidentBytes, withWorkers, type Build } from '../bench-mesh.ts'
 import { interleaved, median, ms, timeMs, type Figures } from '../figures.ts'
 import { onRelease, PREVIOUS_RELEASE, type BaselineOptions } from '../releases/previous-release.ts'
+import { SqlClient } from '../releases/sql-client.ts'
 import { tpchFolder } from '../tpch/data.ts'
 import { TABLES } from '../tpch/generate.ts'
 import { answerOf, difference, Judge, type Answer } from '../tpch/judge.ts'
@@ -189,21 +190,44 @@ export async function tablesSurvival(figures: Figures, options: TablesOptions): 
   }
 }
 
-/** TPC-H and a small query, in turn on this checkout and on the previous release. Both must use one version of DuckDB. */
+/** TPC-H and a small query, in turn on this checkout and on the previous release. */
 export async function tablesAgainstRelease(figures: Figures, options: TablesOptions): Promise<void> {
   for (const scale of options.scales)
     await onRelease(async build => {
       await using stack = new AsyncDisposableStack()
-      const ours = await prepare(stack, CORES, scale, options)
-      const theirs = await prepare(stack, CORES, scale, options, build)
+      const ours = await prepareBuild(stack, CHECKOUT, scale, options)
+      const theirs = await prepareBuild(stack, build, scale, options)
       await compareBuilds(figures, `TPC-H ${scale}`, { ours, theirs }, options)
     }, options.baselineCommit)
+}
+
+interface PreparedBuild extends Pick<Contest, 'asked' | 'ask'> {
+  /** The client and the peers. */
+  processes: readonly { pid: number }[]
+}
+
+async function prepareBuild(
+  stack: AsyncDisposableStack,
+  build: Build,
+  scale: number,
+  options: TablesOptions,
+): Promise<PreparedBuild> {
+  const bench = await startMesh(stack, CORES, options, build)
+  const client = stack.use(await SqlClient.start(bench))
+  await createTables(bench, scale, options, sql => client.call('execute', sql))
+  await bench.restart()
+  await client.call('attach')
+  return {
+    processes: [client, ...bench.peers],
+    asked: chosen(scale, options),
+    ask: sql => client.call('answer', sql),
+  }
 }
 
 async function compareBuilds(
   figures: Figures,
   name: string,
-  { ours, theirs }: Record<'ours' | 'theirs', Contest>,
+  { ours, theirs }: Record<'ours' | 'theirs', PreparedBuild>,
   { rounds, baselineCommit: rival = PREVIOUS_RELEASE.version }: TablesOptions,
 ): Promise<void> {
   for (let round = 0; round <= rounds; round++) {
@@ -211,8 +235,8 @@ async function compareBuilds(
     for (const question of ours.asked)
       all.push({
         ...question,
-        ours: await costOf(ours.bench.peers, () => ours.ask(question.sql)),
-        theirs: await costOf(theirs.bench.peers, () => theirs.ask(question.sql)),
+        ours: await costOf(ours.processes, () => ours.ask(question.sql)),
+        theirs: await costOf(theirs.processes, () => theirs.ask(question.sql)),
       })
     compare(
       figures,
@@ -240,18 +264,11 @@ async function prepare(
   peers: number,
   scale: number,
   options: TablesOptions,
-  build = CHECKOUT,
 ): Promise<Contest> {
-  const bench = stack.use(
-    await BenchMesh.start({ peers, workers: 1, memory: options.peerMemory ?? PEER_MEMORY, build }),
-  )
-  const generated = await tpchFolder(options.tpch ?? bench.directory, scale)
+  const bench = await startMesh(stack, peers, options, CHECKOUT)
   const folder = join(bench.directory, 'tables')
   const judge = stack.use(await Judge.open(CORES))
-  for (const name of TABLES) {
-    await bench.mesh.fs.upload(join(generated, `${name}.parquet`), `/${name}.parquet`)
-    await bench.mesh.execute(`create table ${name} as from '/${name}.parquet'`)
-  }
+  await createTables(bench, scale, options, sql => bench.mesh.execute(sql))
   await bench.mesh.fs.downloadTree('/tables', folder)
   for (const name of TABLES)
     await judge.run(`create view ${name} as from ${quotedString(join(folder, name, '**/*.parquet'))}`)
@@ -260,9 +277,35 @@ async function prepare(
     bench,
     judge,
     folder,
-    asked: questions(scale).filter(({ number }) => options.questions?.includes(number) ?? true),
+    asked: chosen(scale, options),
     ask: sql => answerOf(bench.mesh.sql(sql, { asText: true, tuning: { reuse: false } })),
   }
+}
+
+async function startMesh(
+  stack: AsyncDisposableStack,
+  peers: number,
+  { peerMemory = PEER_MEMORY }: TablesOptions,
+  build: Build,
+): Promise<BenchMesh> {
+  return stack.use(await BenchMesh.start({ peers, workers: 1, memory: peerMemory, build }))
+}
+
+async function createTables(
+  bench: BenchMesh,
+  scale: number,
+  options: TablesOptions,
+  execute: (sql: string) => Promise<unknown>,
+): Promise<void> {
+  const generated = await tpchFolder(options.tpch ?? bench.directory, scale)
+  for (const name of TABLES) {
+    await bench.mesh.fs.upload(join(generated, `${name}.parquet`), `/${name}.parquet`)
+    await execute(`create table ${name} as from '/${name}.parquet'`)
+  }
+}
+
+function chosen(scale: number, options: TablesOptions): Question[] {
+  return questions(scale).filter(({ number }) => options.questions?.includes(number) ?? true)
 }
 
 async function measure(

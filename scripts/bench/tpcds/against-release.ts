@@ -4,16 +4,16 @@ import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
 import { PYTHON } from '../peers/other-engine.ts'
-import { NO_REUSE } from '../releases/job.ts'
 import { onRelease, PREVIOUS_RELEASE, sidesOf, type BaselineOptions } from '../releases/previous-release.ts'
+import { SqlClient } from '../releases/sql-client.ts'
 import { processorSeconds } from '../support/processor-time.ts'
-import { answerOf, difference, type Answer } from '../tpch/judge.ts'
+import { difference, type Answer } from '../tpch/judge.ts'
 import { tpcdsData } from './data.ts'
 import type { TpcdsOptions } from './tpcds.ts'
 
 const MESH = { peers: 2, workers: 1, memory: '4096mb' } as const
 
-/** The processor time of TPC-DS, in turn on this checkout and on the previous release. Both must use one version of DuckDB. */
+/** The processor time of TPC-DS, in turn on this checkout and on the previous release. */
 export async function tpcdsAgainstRelease(
   figures: Figures,
   options: TpcdsOptions & BaselineOptions & { rounds: number },
@@ -24,10 +24,13 @@ export async function tpcdsAgainstRelease(
   await onRelease(async build => {
     await using ours = await BenchMesh.start(MESH)
     await using theirs = await BenchMesh.start({ ...MESH, build })
-    for (const { mesh } of [ours, theirs]) {
+    using ourClient = await SqlClient.start(ours)
+    using theirClient = await SqlClient.start(theirs)
+    const sides = { ours: { bench: ours, client: ourClient }, theirs: { bench: theirs, client: theirClient } }
+    for (const { bench, client } of Object.values(sides)) {
       for (const name of data.tables) {
-        await mesh.fs.upload(join(data.folder, `${name}.parquet`), `/${name}.parquet`)
-        mesh.registerTable(name, `/${name}.parquet`)
+        await bench.mesh.fs.upload(join(data.folder, `${name}.parquet`), `/${name}.parquet`)
+        await client.call('registerTable', name, `/${name}.parquet`)
       }
     }
     for (let round = 0; round <= options.rounds; round++) {
@@ -35,9 +38,11 @@ export async function tpcdsAgainstRelease(
       for (const number of options.queries ?? data.queries.map((_, at) => at + 1)) {
         const answers: Answer[] = []
         for (const side of sidesOf(round + number)) {
-          const bench = { ours, theirs }[side]
-          const table = bench.mesh.sql(data.queries[number - 1]!, { ...NO_REUSE, asText: true })
-          seconds[side] += await processorSeconds(bench, async () => answers.push(await answerOf(table)))
+          const { bench, client } = sides[side]
+          const sql = data.queries[number - 1]!
+          seconds[side] += await processorSeconds(bench, async () =>
+            answers.push(await client.call('answer', sql)),
+          )
         }
         const fault = difference(answers[0]!, answers[1]!, { isOrdered: false })
         assert(fault === undefined, `the answers to query ${number} differ: ${fault}`)

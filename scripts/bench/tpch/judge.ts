@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { DuckDBInstance, quotedString, type DuckDBConnection } from '@duckdb/node-api'
+import type { DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 
 /** What a query gives, with each value as DuckDB writes it. */
 export interface Answer {
@@ -23,7 +24,9 @@ export class Judge implements Disposable {
   }
 
   static async open(threads = 1): Promise<Judge> {
-    const instance = await DuckDBInstance.create(':memory:', {
+    // The client of a release imports this file for `answerOf`, and has its own DuckDB.
+    const duckdb = await import('@duckdb/node-api')
+    const instance = await duckdb.DuckDBInstance.create(':memory:', {
       threads: String(threads),
       autoinstall_known_extensions: 'false',
     })
@@ -38,7 +41,7 @@ export class Judge implements Disposable {
 
   /** Makes the file `NAME.parquet` of a folder known by its name. */
   async view(folder: string, name: string): Promise<void> {
-    await this.run(`create view ${name} as from ${quotedString(join(folder, `${name}.parquet`))}`)
+    await this.run(`create view ${name} as from ${literal(join(folder, `${name}.parquet`))}`)
   }
 
   async rows(sql: string): Promise<Cell[][]> {

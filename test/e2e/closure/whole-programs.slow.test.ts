@@ -6,6 +6,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { checkProgram, type Hooks } from '../../support/programs/check-program.ts'
 import { FAMILIES, generatePrograms } from '../../support/programs/generate-program.ts'
 import { firstSeed } from '../../support/programs/first-seed.ts'
+import { nodeOf } from '../../support/releases/own-node.ts'
 import { releasedBuild } from '../../support/releases/released-build.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
@@ -70,9 +71,9 @@ describe.each([1, 4])('generated programs on peers with %i workers', workers => 
 
 test('0.2.0 gives wrong answers in every family of programs', async () => {
   await using folder = await tempFolder('release')
-  await releasedBuild(folder.path, RELEASE)
+  const program = await releasedBuild(folder.path, RELEASE)
   const { stdout } = await promisify(execFile)(
-    process.execPath,
+    nodeOf(program),
     [MAIN, join(folder.path, 'src/index.ts'), '1', '5'],
     { timeout: 200_000 },
   )

@@ -80,6 +80,12 @@ test(
     await run(old, mesh, ...UP, '--peers', '3')
     // This client stays connected for the whole upgrade.
     await using client = await connect({ from: mesh.cwd })
+    expect(
+      await client
+        .range(1)
+        .map(() => process.versions.node)
+        .first(),
+    ).toMatch(/^24\./)
     const spanning = await startSpanningJob(mesh, client, old)
     await writeFile(join(mesh.cwd, 'stream.mjs'), STREAM)
     const streamId = (await run(old, mesh, 'submit', 'stream.mjs')).trim()

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { PACKAGE } from '../package/tested-package.ts'
+import { nodeOf } from '../releases/own-node.ts'
 
 export const PROGRAM = join(PACKAGE, 'bin/shoal.js')
 /** The Node flag for the faster module resolution that the `shoal` command uses. */
@@ -47,7 +48,7 @@ export interface RunningCommand {
 
 export function startShoal(args: readonly string[], options: CommandOptions): RunningCommand {
   const { cwd, env, input = '', program = PROGRAM, timeoutMs = TIMEOUT_MS } = options
-  const child = spawn(process.execPath, [program, ...args], {
+  const child = spawn(nodeOf(program), [program, ...args], {
     cwd,
     env: commandEnvironment(env),
     stdio: 'pipe',

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { z } from 'zod'
+import { linkOwnNode } from './own-node.ts'
 import { unpackTar } from './tar.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
@@ -20,7 +21,7 @@ const lockfile = z.object({
 /**
  * Extracts a release from the git history. It shares this checkout's `node_modules` if its dependencies are the same, and
  * installs its own otherwise.
- * @returns the path of its `shoal` command
+ * @returns the path of its `shoal` command, to run with `nodeOf`
  */
 export async function releasedBuild(folder: string, commit: string): Promise<string> {
   const { stdout: archive } = await run('git', ['archive', commit, ...PATHS], {
@@ -43,7 +44,9 @@ export async function releasedBuild(folder: string, commit: string): Promise<str
       cwd: folder,
       timeout: TIMEOUT_MS,
     })
-  return join(folder, 'bin/shoal.js')
+  const program = join(folder, 'bin/shoal.js')
+  linkOwnNode(program, folder)
+  return program
 }
 
 async function packagesOf(folder: string): Promise<z.infer<typeof lockfile>['packages']> {

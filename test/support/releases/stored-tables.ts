@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { nodeOf } from './own-node.ts'
 
 /** Runs code with a local `mesh` of a release. @param command Its `shoal` command. @returns the files of its tables */
 export async function tablesStoredBy(
@@ -17,7 +18,7 @@ export async function tablesStoredBy(
     await mesh.close()`
   const options = { maxBuffer: 2 ** 26, timeout: 120_000 }
   const { stdout } = await promisify(execFile)(
-    process.execPath,
+    nodeOf(command),
     ['--input-type=module', '-e', program],
     options,
   )
