@@ -13,12 +13,6 @@ import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
 
-declare global {
-  interface JSON {
-    rawJSON(text: string): object
-  }
-}
-
 type Parsed =
   | { error: false; statements: { node: Query }[] }
   | { error: true; error_type: string; error_message: string; position?: string }
