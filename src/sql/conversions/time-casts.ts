@@ -52,9 +52,7 @@ function textOperand(text: string, to: DataType): string {
     return `(CASE WHEN ${text} LIKE '____-__-__' THEN ${text} ELSE ${cut(DAY_AND_MORE)} END)`
   if (to.kind !== 'timestamp') return text
   // The cast refuses further words.
-  const cases = [
-    `WHEN ${hasIgnoredEnding(text)} THEN ${text} || ' (unexpected ending)'`,
-  ]
+  const cases = [`WHEN ${hasIgnoredEnding(text)} THEN ${text} || ' (unexpected ending)'`]
   if (to.unit === 'ns') {
     const inUtc = `make_timestamp_ns(epoch_ns(TRY_CAST(${text} AS TIMESTAMPTZ_NS)))`
     cases.push(`WHEN ${matches(text, OFFSET)} THEN coalesce(CAST(${inUtc} AS VARCHAR), ${text})`)

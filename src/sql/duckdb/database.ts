@@ -289,6 +289,7 @@ export class Database implements AsyncDisposable {
     const result = await this.#enqueue(() =>
       this.#isStepwise() ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
     )
+    using _open = { [Symbol.dispose]: () => guardSyncCall(() => this.#endStream(result)) }
     for (;;) {
       const chunk = await this.#enqueue(() => result.fetchChunk())
       if (chunk === null || guardSyncCall(() => chunk.rowCount) === 0) break
@@ -299,6 +300,14 @@ export class Database implements AsyncDisposable {
       guardSyncCall(() => chunk.reset())
     }
     this.onStatementEnd?.()
+  }
+
+  /** A stream that its reader has left would block the connection. */
+  #endStream(result: DuckDBResult): void {
+    if (this.#isClosed) return
+    // As in `#close`, DuckDB must not run the pending work on this thread.
+    if (this.#instance.slots) this.#connection.interrupt()
+    result.closeSync()
   }
 
   /** Steps run on this thread, where DuckDB would wait forever for the event loop to call a function. */

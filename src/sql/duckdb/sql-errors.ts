@@ -38,7 +38,7 @@ export class DuckError extends Error {
     this.kind = kind
     this.reason = this.message
       .slice(head.length)
-      .replace(/\n+LINE \d+: .*\n *\^\s*$/, '')
+      .replace(/\n+LINE \d+: .*\n *\^+\s*$/, '')
       .replace(FAILED_CAST, '$1')
       .replace(SETTING_ADVICE, '')
       .replace(DECIMAL_OVERFLOW, `$1. ${DECIMAL_ADVICE}`)

@@ -167,7 +167,8 @@ export class ComparedColumns {
       const failure = failingCondition(
         `${text} || ${literal(` is cast to a date, but ${SHORT_YEAR_ADVICE}`)}`,
       )
-      const result = (failing: string): string => (isTry ? 'NULL' : `cast_to_type(${failing}::VARCHAR, ${value})`)
+      const result = (failing: string): string =>
+        isTry ? 'NULL' : `cast_to_type(${failing}::VARCHAR, ${value})`
       const ending = isWallClock ? ` WHEN ${hasIgnoredEnding(text)} THEN ${result(endingFailure(text))}` : ''
       return `CASE WHEN ${hasShortYear(text)} THEN ${result(failure)}${ending} ELSE ${value} END`
     }
@@ -284,7 +285,8 @@ export async function withCheck(
     const failure = failingCondition(`${value} || ${literal(` is compared with ${reason}`)}`)
     const type = from.kind === 'json' ? 'JSON' : 'VARCHAR'
     const text = textIn(value, from)
-    const ending = to.kind === 'timestamp' ? ` WHEN ${hasIgnoredEnding(text)} THEN ${endingFailure(text)}::${type}` : ''
+    const ending =
+      to.kind === 'timestamp' ? ` WHEN ${hasIgnoredEnding(text)} THEN ${endingFailure(text)}::${type}` : ''
     return `CASE WHEN ${occurs} THEN ${failure}::${type}${ending} ELSE ${value} END`
   }
   return await usedInCheck(x, checked, binder)
@@ -316,7 +318,9 @@ function hasShortYear(text: string): string {
 }
 
 function endingFailure(text: string): string {
-  return failingCondition(`${text} || ${literal(` is cast to a TIMESTAMP, and ${LOSSES.endingOfTime.reasons.comparison}`)}`)
+  return failingCondition(
+    `${text} || ${literal(` is cast to a TIMESTAMP, and ${LOSSES.endingOfTime.reasons.comparison}`)}`,
+  )
 }
 
 /** `occurs` is SQL. It leaves a text that is not valid to DuckDB's error. */

@@ -7,7 +7,8 @@ import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { calledName, select, signature } from './nodes.ts'
-import { normalized, withFlatUnions } from './normalized.ts'
+import { normalized } from './normalized.ts'
+import { printing } from './printing.ts'
 import { located } from './source-text.ts'
 import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
@@ -156,12 +157,6 @@ function treeOf(sql: string, json: string): Query | undefined {
     return answer.statements.length === 1 ? normalized(answer.statements[0]!.node) : undefined
   if (answer.error_message.startsWith('Only SELECT')) return undefined
   throw syntaxError(sql, answer.error_message, answer.position)
-}
-
-/** The SQL expression that prints a tree. */
-function printing(node: Query): string {
-  const json = JSON.stringify({ error: false, statements: [{ node: withFlatUnions(node) }] })
-  return `json_deserialize_sql(${literal(json)})`
 }
 
 /** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */

@@ -291,7 +291,10 @@ function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: s
     case 'timestamptz':
       return [
         [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
-        [`${text} NOT LIKE '_____________:__:%' AND regexp_matches(${text}, ${literal(ZONE_AFTER_MINUTES.source)})`, CHANGED],
+        [
+          `${text} NOT LIKE '_____________:__:%' AND regexp_matches(${text}, ${literal(ZONE_AFTER_MINUTES.source)})`,
+          CHANGED,
+        ],
         [`${length} <= 26`, 'NULL'],
         nanoseconds,
       ]

@@ -36,3 +36,11 @@ test.each([{}, { wholeBytes: 0, parts: 2 }])(
     expect(await filtered.collect()).toEqual([{ x: 16 }])
   },
 )
+
+test('a deep expression in a deep query is planned, although DuckDB prints no such tree', async () => {
+  const source = mesh
+    .sql('select i::double as x from range(2) r(i)', { tuning: { wholeBytes: 0, parts: 2 } })
+    .toDF()
+  const deep = repeated(90, incremented, source).select(e => ({ x: repeated(150, x => x.add(1), e.x) }))
+  expect(await deep.orderBy('x').collect()).toEqual([{ x: 240 }, { x: 241 }])
+})

@@ -337,11 +337,11 @@ describe('a text column with a fraction', () => {
     ])
   })
 
-  test('keeps its result in a view without sqlVersion, as a constant list does', async () => {
+  test('keeps its result in a view without sqlVersion', async () => {
     await create()
-    const sql = 'select id from n where txt = 2 and [id] <> [2.6]'
+    const sql = 'select id from n where txt = 2'
     mesh.files.write('/tables/v/_view.json', JSON.stringify({ version: 1, type: 'view', sql }))
-    expect(await ids('from v')).toEqual([1, 2])
+    expect(await ids('from v')).toEqual([1, 2, 3])
   })
 })
 
@@ -363,8 +363,8 @@ test.each<[string, number[], unknown[]?]>([
   expect([await ids('from n'), warnings]).toEqual([[1, 2, 3].filter(id => !expected.includes(id)), []])
 })
 
-test('a constant struct with a fraction is refused until its texts have their types', async () => {
+test('a constant struct with a fraction is not rounded beside a text', async () => {
   const where = (day: string) => ids(`from t where {d: day, n: id} in ({d: ${day}, n: 1.5})`)
-  await expect(where(`'${ISO}'`)).rejects.toThrow('give each text in it its type')
+  expect(await where(`'${ISO}'`)).toEqual([])
   expect(await where(`date '${ISO}'`)).toEqual([])
 })

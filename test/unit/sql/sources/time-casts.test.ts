@@ -12,7 +12,8 @@ const IN_UTC = '2024-01-01 21:34:05.000000001'
 type Files = Record<string, string | Uint8Array>
 
 const meshOf = (files: Files) => createLocal({ files, onWarning() {} })
-const csv = (...values: string[]) => `k,v\n${values.map(value => `1,"${value.replaceAll('"', '""')}"\n`).join('')}`
+const csv = (...values: string[]) =>
+  `k,v\n${values.map(value => `1,"${value.replaceAll('"', '""')}"\n`).join('')}`
 const json = (...values: unknown[]) => values.map(v => `${JSON.stringify({ k: 1, v })}\n`).join('')
 
 /** The type and the text of each value of `v`. */
@@ -22,32 +23,39 @@ async function read(files: Files, from: string): Promise<unknown[]> {
   return rows.map(row => row['text'])
 }
 
-describe.each([
-  ['read_csv', csv, (type: string) => `types = {v: '${type}'}`],
-  ['read_csv', csv, (type: string) => `auto_detect = false, header = true, columns = {k: 'INT', v: '${type}'}`],
-  ['read_json', json, (type: string) => `schema = {v: '${type}'}`],
-  ['read_json', json, (type: string) => `columns = {v: '${type}'}`],
-].map(([reader, fileOf, options]) => ({ reader, fileOf, options, shown: options('…') })))(
-  '$reader with $shown',
-  ({ reader, fileOf, options }) => {
-    const declared = (text: string, type: string) => read({ '/t': fileOf(text) }, `${reader}('/t', ${options(type)})`)
+describe.each(
+  [
+    ['read_csv', csv, (type: string) => `types = {v: '${type}'}`],
+    [
+      'read_csv',
+      csv,
+      (type: string) => `auto_detect = false, header = true, columns = {k: 'INT', v: '${type}'}`,
+    ],
+    ['read_json', json, (type: string) => `schema = {v: '${type}'}`],
+    ['read_json', json, (type: string) => `columns = {v: '${type}'}`],
+  ].map(([reader, fileOf, options]) => ({ reader, fileOf, options, shown: options('…') })),
+)('$reader with $shown', ({ reader, fileOf, options }) => {
+  const declared = (text: string, type: string) =>
+    read({ '/t': fileOf(text) }, `${reader}('/t', ${options(type)})`)
 
-    test.each([
-      ['2024-01-02Z', 'DATE', '2024-01-02'],
-      ['2024-01-02+02:00', 'DATE', '2024-01-02'],
-      [WITH_OFFSET, 'TIMESTAMP_NS', IN_UTC],
-      [LAST_NANOSECOND, 'TIMESTAMP', LAST_MICROSECOND],
-      [LAST_NANOSECOND, 'TIMESTAMP_MS', '2024-12-31 23:59:59.999'],
-      [LAST_NANOSECOND, 'TIMESTAMP_S', '2024-12-31 23:59:59'],
-    ])('reads %s as the %s %s', async (text, type, value) => {
-      expect(await declared(text, type)).toEqual([`${type} ${value}`])
-    })
+  test.each([
+    ['2024-01-02Z', 'DATE', '2024-01-02'],
+    ['2024-01-02+02:00', 'DATE', '2024-01-02'],
+    [WITH_OFFSET, 'TIMESTAMP_NS', IN_UTC],
+    [LAST_NANOSECOND, 'TIMESTAMP', LAST_MICROSECOND],
+    [LAST_NANOSECOND, 'TIMESTAMP_MS', '2024-12-31 23:59:59.999'],
+    [LAST_NANOSECOND, 'TIMESTAMP_S', '2024-12-31 23:59:59'],
+  ])('reads %s as the %s %s', async (text, type, value) => {
+    expect(await declared(text, type)).toEqual([`${type} ${value}`])
+  })
 
-    test.each(['2024-01-02 10:00:00 Asia/Tokyo', '2024-01-02T10:00+02'])('refuses %s as a TIMESTAMP', async text => {
+  test.each(['2024-01-02 10:00:00 Asia/Tokyo', '2024-01-02T10:00+02'])(
+    'refuses %s as a TIMESTAMP',
+    async text => {
       await expect(declared(text, 'TIMESTAMP')).rejects.toThrow('not a valid TIMESTAMP')
-    })
-  },
-)
+    },
+  )
+})
 
 test('nested values keep their days and offsets', async () => {
   const type = 'STRUCT(days DATE[], byName MAP(VARCHAR, DATE), t TIMESTAMP_NS, n INTEGER)'
@@ -79,13 +87,16 @@ describe('inference', () => {
     'leaves %s a text',
     async text => {
       const files = { '/t.csv': csv(text), '/t.json': json(text) }
-      for (const path of Object.keys(files)) expect(await read(files, `'${path}'`)).toEqual([`VARCHAR ${text}`])
+      for (const path of Object.keys(files))
+        expect(await read(files, `'${path}'`)).toEqual([`VARCHAR ${text}`])
     },
   )
 
   test('does not drop the offset of a time beyond the sample', async () => {
     const times = [...Array<string>(40_000).fill('2024-01-02 03:04:05'), '2024-01-02 03:04+02']
-    await expect(read({ '/t': csv(...times) }, `read_csv('/t', sample_size = 10)`)).rejects.toThrow('03:04+02')
+    await expect(read({ '/t': csv(...times) }, `read_csv('/t', sample_size = 10)`)).rejects.toThrow(
+      '03:04+02',
+    )
   })
 
   test('gives the type JSON to nested values that are always null', async () => {
@@ -143,7 +154,12 @@ describe('nanoseconds', () => {
 
 test("a DataFrame's casts of texts keep days and offsets", async () => {
   await using mesh = meshOf({})
-  const texts = { day: '2024-01-02Z', time: WITH_OFFSET, end: LAST_NANOSECOND, late: '2024-01-02 10:00:00 PM' }
+  const texts = {
+    day: '2024-01-02Z',
+    time: WITH_OFFSET,
+    end: LAST_NANOSECOND,
+    late: '2024-01-02 10:00:00 PM',
+  }
   const row = await mesh
     .sql('select $day as day, $time as time, $end as "end", $late as late', { values: texts })
     .toDF()
