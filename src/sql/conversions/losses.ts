@@ -51,6 +51,7 @@ const CODE = /^\s*(?:0\d\d|\+\d{7,}\s*$|\d{2,}[eE]\d+\s*$|\d+_\d)/
 const FRACTION = /^\s*[+-]?\d*(?:\.\d*[1-9]|[\d.]+[eE]-)/
 const SHORT_YEAR = /^\s*\d\d?[-/\\ ]\d\d?[-/\\ ]\d/
 const TWO_DATES = /^\s*\d{4}[-/]\d\d?[-/]\d\d?\D.*\d{4}[-/]\d/
+const ZONED_DAY = /^\s*\d{4}-\d\d-\d\d ?(?:Z|[+-][\d:]+)\s*$/
 const TIME_OF_DAY = /\d[ T][0:.]*[1-9]/
 const NANOSECONDS = /\.\d{6}\d*[1-9]/
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
@@ -137,6 +138,14 @@ export const LOSSES = {
     pattern: TWO_DATES,
     ways: { comparison: 'refuse' },
     reasons: { comparison: 'loses all but its first date: give each date as a value of its own' },
+  },
+  /** '2026-01-22 +02', as which JDBC sends a date → an error */
+  zoneOfDay: {
+    applies: fromText(to => to.kind === 'date'),
+    occurs: ({ value }) => matches(value, ZONED_DAY),
+    pattern: ZONED_DAY,
+    ways: { comparison: 'avoid' },
+    reasons: { comparison: 'cannot have a zone: give only the day' },
   },
   /** '2026-01-22 10:00:00' → 2026-01-22 */
   timeOfText: {

@@ -28,13 +28,13 @@ export function instantText(column: string): string {
 }
 
 /**
- * The text of a TIMESTAMPTZ column, with the offset of the query's zone. Some offsets before 1973 have seconds, which DuckDB
- * omits, so those times are written in UTC.
+ * The text of a TIMESTAMPTZ column, with the offset of the query's zone. Some offsets before 1973 have seconds, which few
+ * readers take, so those times are written in UTC.
  */
 export function zonedText(column: string): string {
   const local = `${column}::VARCHAR`
   return (
-    `CASE WHEN ${column} >= '1973-01-01 00:00:00+00' THEN ${local} WHEN TRY_CAST(${local} AS TIMESTAMPTZ) = ${column} THEN ${local} ` +
+    `CASE WHEN ${column} >= '1973-01-01 00:00:00+00' THEN ${local} WHEN NOT regexp_matches(${local}, '[+-]..:..:..$') THEN ${local} ` +
     `ELSE ${atUtc(column)}::VARCHAR || '+00' END`
   )
 }

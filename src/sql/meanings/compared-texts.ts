@@ -2,6 +2,7 @@ import {
   DECIMAL_DIGITS_MAX,
   decimalType,
   DOUBLE,
+  isDateOrTimestamp,
   isInstant,
   isNumeric,
   scaleOf,
@@ -86,7 +87,7 @@ export class ComparedTexts {
     for (const response of REPORTED)
       for (const loss of comparisonLosses(to, response)) await this.#report(loss, texts, to, response)
     for (const loss of comparisonLosses(to, 'avoid'))
-      if (loss === LOSSES.offsetOfNanoseconds) await this.#report(loss, texts, to, 'refuse')
+      if (isDateOrTimestamp(to) && !isInstant(to)) await this.#report(loss, texts, to, 'refuse')
       else if ((await this.#suffering(loss, texts, to)).length > 0)
         return loss === LOSSES.offsetOfInstant ? TIMESTAMPTZ : numberTypeFor(texts, to)
     return described
@@ -108,7 +109,7 @@ export class ComparedTexts {
       for (const loss of comparisonLosses(to, response)) await report(loss, response)
     for (const loss of comparisonLosses(to, 'avoid')) {
       // Another type for the constant would change that of a result, as in coalesce().
-      if (to.kind !== 'timestamp' && !isComparison(site)) {
+      if (!isDateOrTimestamp(to) && !isComparison(site)) {
         await report(loss, 'refuse')
         continue
       }
@@ -140,7 +141,7 @@ export class ComparedTexts {
     const { binder } = this.#query
     const values = new Map<string, Expression>()
     if (texts.length === 0) return values
-    if (to.kind === 'timestamp') {
+    if (isDateOrTimestamp(to)) {
       const converted = isInstant(to) ? 'v::TIMESTAMPTZ::VARCHAR' : castOperand('v', VARCHAR, to)
       const rows = await binder.database.rows<[string, string]>(`SELECT v, ${converted} ${fromTexts(texts)}`)
       return new Map(rows.map(([text, inUtc]) => [text, constant(inUtc)]))

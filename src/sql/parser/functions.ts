@@ -12,7 +12,7 @@ import { argumentsOf, calledName, isCall } from './nodes.ts'
 
 type Listed = [name: string, type: string, isVolatile: boolean | null, definition: string | null]
 
-const RANDOM_FUNCTIONS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
+export const RANDOM_FUNCTIONS: ReadonlySet<string> = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
 
 /** Of the functions that are constant within a query, those with arguments read only settings that all tasks share. */
 const IS_VOLATILE = `stability = 'VOLATILE' OR (stability = 'CONSISTENT_WITHIN_QUERY' AND len(parameters) = 0)`

@@ -40,7 +40,8 @@ function levelsOf(value: unknown): number {
 /** Replaces the queries and expressions that are too deep by placeholders, from the leaves up. @returns the levels that remain */
 function cutOut(value: unknown, parts: Part[]): number {
   if (typeof value !== 'object' || value === null) return 0
-  const levels = Object.values(value).reduce<number>((most, child) => Math.max(most, cutOut(child, parts)), 0) + 1
+  const levels =
+    Object.values(value).reduce<number>((most, child) => Math.max(most, cutOut(child, parts)), 0) + 1
   if (levels <= LEVELS_MAX) return levels
   const name = `__part_${parts.length}_of_tree`
   if (isQuery(value)) {

@@ -1,7 +1,8 @@
 import type { Binder } from './binder.ts'
-import { isRandomCall } from './functions.ts'
+import { isRandomCall, RANDOM_FUNCTIONS } from './functions.ts'
 import { argumentsOf, calledName, constantValue, isCastToText, nameParts, withColumns } from './nodes.ts'
 import { pinChangingNames } from './pinned-values.ts'
+import { isSign, isWord, type Token } from './tokens.ts'
 import {
   fromsIn,
   ownExpressions,
@@ -31,14 +32,23 @@ const SELF_ORDERED = new Set(['row_number', 'rank', 'percent_rank', 'cume_dist',
 /** Their only column has the name of the function. */
 const SERIES = ['range', 'generate_series', 'unnest']
 
-/** @param forms The words and pairs of adjacent tokens of a query. @returns whether `restoreDialect` may change it */
-export function mayNeedRestoring(forms: ReadonlySet<string>): boolean {
-  const calls = (names: Iterable<string>): boolean => [...names].some(name => forms.has(`${name} (`))
+/** Whether `restoreDialect` may change a query. It spares tasks the parsing of most. */
+export function mayNeedRestoring(tokens: readonly Token[]): boolean {
+  const called = new Set(tokens.filter((_, at) => isSign(tokens[at + 1], '(')).map(({ value }) => value))
+  const calls = (names: Iterable<string>): boolean => [...names].some(name => called.has(name))
+  const has = (
+    test: (before: Token | undefined, token: Token, after: Token | undefined) => boolean,
+  ): boolean => tokens.some((token, at) => test(tokens[at - 1], token, tokens[at + 1]))
   return (
     calls(['concat_ws', ...SERIES]) ||
     (calls(['try']) && calls(UNDEFINED_FOR.keys())) ||
-    (calls(SELF_ORDERED) && calls(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])) ||
-    (forms.has('group by') && forms.has('( select') && forms.has('as'))
+    (calls(SELF_ORDERED) && calls(RANDOM_FUNCTIONS)) ||
+    (has((_, token) => isWord(token, 'group')) &&
+      has((column, token, alias) => isWord(token, 'as') && column?.value === alias?.value) &&
+      has(
+        (before, open, first) =>
+          isSign(open, '(') && isWord(first, 'select') && !isWord(before, 'from', 'join', 'as'),
+      ))
   )
 }
 

@@ -1,9 +1,10 @@
-import { DATE, TIMESTAMP } from '../../../rows/types/data-type.ts'
+import { DATE, TIMESTAMP, VARCHAR } from '../../../rows/types/data-type.ts'
+import { castOperand } from '../../conversions/time-casts.ts'
 import { asText, failure, forTimeCast } from '../compiler/conversions.ts'
 import { reusing, withVariable } from '../tree/lambdas.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { Shape } from '../tree/shape.ts'
-import { keyword, parameter, quotedText, sql, type Sql, type Term } from '../tree/sql.ts'
+import { applied, keyword, parameter, quotedText, sql, type Sql, type Term } from '../tree/sql.ts'
 import { checkArgument, flagOption } from './arguments.ts'
 import { method, returning, type Formula, type Method, type Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
@@ -128,7 +129,8 @@ function adding(interval: 'to_days' | 'to_months'): Method {
 }
 
 function asDate(value: Term): Sql {
-  return sql`CAST(${forTimeCast(value, DATE)} AS DATE)`
+  const ofText = (text: Sql): Sql => applied(each => castOperand(each, VARCHAR, DATE), text)
+  return sql`CAST(${value.shape === 'text' ? reusing(value, ofText) : forTimeCast(value, DATE)} AS DATE)`
 }
 
 /** The argument of a function that has no overload for nanoseconds. */

@@ -57,7 +57,7 @@ async function safeQueryOf(sql: string, all: readonly Token[], binder: Binder): 
   if (all.length > PARSED_TOKENS_MAX) return { sql, faults: toDetect }
   const toRewrite = faultsWith('rewrite').filter(isSuspected)
   const suspected = [...toDetect, ...toRewrite]
-  const mayDiffer = mayNeedRestoring(present)
+  const mayDiffer = mayNeedRestoring(all)
   const tree = suspected.length === 0 && !mayDiffer ? undefined : await treeOf(sql, binder)
   if (tree === undefined) return { sql, faults: suspected }
   const faults = toDetect.filter(name => DETECTORS[name](tree))

@@ -168,9 +168,16 @@ test("a DataFrame's casts of texts keep days and offsets", async () => {
       time: time.cast('TIMESTAMP').cast('VARCHAR'),
       end: end.parseDate('%Y-%m-%d %H:%M:%S.%n').cast('VARCHAR'),
       late: late.tryCast('TIMESTAMP'),
+      apart: end.diffDays(day),
     }))
     .first()
-  expect(row).toEqual({ day: '2024-01-02', time: IN_UTC.slice(0, 19), end: '2024-12-31', late: null })
+  expect(row).toEqual({
+    day: '2024-01-02',
+    time: IN_UTC.slice(0, 19),
+    end: '2024-12-31',
+    late: null,
+    apart: 364,
+  })
 })
 
 test.each([
@@ -181,4 +188,18 @@ test.each([
   await using mesh = meshOf({})
   await mesh.execute(`create table t (v ${type})`)
   await expect(mesh.execute(`insert into t select ${value}`)).rejects.toThrow('does not fit')
+})
+
+test.each(['2024-01-02Z', '2024-01-02 +02'])('the parameter %s equals its day', async day => {
+  await using mesh = meshOf({})
+  const sql = `select d = $day as same from (values (date '2024-01-02')) t(d)`
+  expect(await mesh.sql(sql, { values: { day } }).collect()).toEqual([{ same: true }])
+})
+
+test('a saved time has no offset with seconds', async () => {
+  await using mesh = meshOf({})
+  await mesh
+    .sql(`select timestamptz '1890-01-01 00:00:00+00' as v`, { timeZone: 'Europe/Berlin' })
+    .saveAsCsv('/out')
+  expect(await mesh.textFile('/out').collect()).toEqual(['v', '1890-01-01 00:00:00+00'])
 })
