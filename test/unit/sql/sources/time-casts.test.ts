@@ -23,20 +23,15 @@ async function read(files: Files, from: string): Promise<unknown[]> {
   return rows.map(row => row['text'])
 }
 
-describe.each(
-  [
-    ['read_csv', csv, (type: string) => `types = {v: '${type}'}`],
-    [
-      'read_csv',
-      csv,
-      (type: string) => `auto_detect = false, header = true, columns = {k: 'INT', v: '${type}'}`,
-    ],
-    ['read_json', json, (type: string) => `schema = {v: '${type}'}`],
-    ['read_json', json, (type: string) => `columns = {v: '${type}'}`],
-  ].map(([reader, fileOf, options]) => ({ reader, fileOf, options, shown: options('…') })),
-)('$reader with $shown', ({ reader, fileOf, options }) => {
+describe.each([
+  ['read_csv', `types = {v: 'TYPE'}`],
+  ['read_csv', `auto_detect = false, header = true, columns = {k: 'INT', v: 'TYPE'}`],
+  ['read_json', `schema = {v: 'TYPE'}`],
+  ['read_json', `columns = {v: 'TYPE'}`],
+])('%s with %s', (reader, options) => {
+  const fileOf = reader === 'read_csv' ? csv : json
   const declared = (text: string, type: string) =>
-    read({ '/t': fileOf(text) }, `${reader}('/t', ${options(type)})`)
+    read({ '/t': fileOf(text) }, `${reader}('/t', ${options.replace('TYPE', type)})`)
 
   test.each([
     ['2024-01-02Z', 'DATE', '2024-01-02'],
