@@ -1,14 +1,20 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../../sql/duckdb/sql-text.ts'
-import type { Token } from '../../sql/parser/tokens.ts'
-import { ownExpressions, type Expression, type Query } from '../../sql/serving.ts'
+import {
+  isSpecialSyntax,
+  operandsOf,
+  ownExpressions,
+  type Expression,
+  type Query,
+  type WrittenText,
+} from '../../sql/serving.ts'
 import { postgresType } from '../values/types.ts'
 
 const BY_NODE_TYPE: Readonly<Record<string, string>> = {
   OPERATOR_COALESCE: 'coalesce',
   ARRAY_CONSTRUCTOR: 'array',
 }
-/** DuckDB's parser turns special syntax into calls in the schema `main`. */
+/** DuckDB's parser turns special syntax into calls of these functions. */
 const BY_SYNTAX: Readonly<Record<string, string>> = {
   date_part: 'extract',
   trim: 'btrim',
@@ -19,10 +25,10 @@ const BY_SYNTAX: Readonly<Record<string, string>> = {
 export function withPostgresNames(
   columns: TypedColumn[],
   written: Query | undefined,
-  tokens: readonly Token[],
+  text: WrittenText,
 ): TypedColumn[] {
   const items = written === undefined ? [] : selectList(written)
-  const quoted = new Set(tokens.flatMap(({ kind, value }) => (kind === 'name' ? value : [])))
+  const quoted = new Set(text.tokens.flatMap(({ kind, value }) => (kind === 'name' ? value : [])))
   const isStar = (item: Expression): boolean => ownExpressions(item).some(each => each.class === 'STAR')
   // A star stands for an unknown number of columns, so the items before and after all stars are matched from the ends.
   const firstStar = items.findIndex(isStar)
@@ -34,41 +40,43 @@ export function withPostgresNames(
     const item = items[at < firstStar ? at : fromEnd]!
     if (item.alias !== '')
       return { ...column, name: quoted.has(item.alias) ? item.alias : folded(item.alias) }
-    return item.class === 'COLUMN_REF' ? column : { ...column, name: nameOf(item) ?? weakName(item, column) }
+    return item.class === 'COLUMN_REF'
+      ? column
+      : { ...column, name: nameOf(item, text) ?? weakName(item, column) }
   })
 }
 
 function selectList(query: Query): Expression[] {
   if (query.type === 'SELECT_NODE') return query.select_list
-  return selectList(query.left)
+  return selectList(query.type === 'SET_OPERATION_NODE' ? operandsOf(query)[0]! : query.left)
 }
 
-function nameOf(item: Expression | undefined): string | undefined {
+function nameOf(item: Expression | undefined, text: WrittenText): string | undefined {
   if (item === undefined || (item.class === 'FUNCTION' && item.is_operator)) return undefined
   switch (item.class) {
     case 'SUBQUERY': {
       if (item.subquery_type === 'EXISTS') return 'exists'
       const [inner] = item.subquery_type === 'SCALAR' ? selectList(item.subquery.node) : []
-      return inner?.alias || nameOf(inner)
+      return inner?.alias || nameOf(inner, text)
     }
     case 'FUNCTION':
-    case 'WINDOW':
       if (item.function_name === 'count_star') return 'count'
-      return (item.schema === 'main' && BY_SYNTAX[item.function_name]) || item.function_name
+      return (isSpecialSyntax(item, text) && BY_SYNTAX[item.function_name]) || item.function_name
+    case 'WINDOW':
+      return item.function_name === 'count_star' ? 'count' : item.function_name
     case 'COLUMN_REF':
       return item.column_names.at(-1)
     case 'CAST':
     case 'COLLATE':
-      return nameOf(item.child)
+      return nameOf(item.child, text)
     case 'CASE':
-      return nameOf(item.else_expr)
+      return nameOf(item.else_expr, text)
     default:
-      return item.type === 'ARRAY_EXTRACT' ? nameOf(item.children[0]) : BY_NODE_TYPE[item.type]
+      return item.type === 'ARRAY_EXTRACT' ? nameOf(item.children[0], text) : BY_NODE_TYPE[item.type]
   }
 }
 
 function weakName(item: Expression, { type }: TypedColumn): string {
   if (item.class === 'CASE') return 'case'
-  // DuckDB parses TRUE as a cast.
   return item.class === 'CAST' && type.kind !== 'boolean' ? postgresType(type).name : '?column?'
 }

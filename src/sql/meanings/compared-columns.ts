@@ -30,7 +30,6 @@ import {
   withColumns,
 } from '../parser/nodes.ts'
 import { groupsIn, operandGroups, type Operand } from '../parser/operand-groups.ts'
-import { pinChangingNames } from '../parser/pinned-values.ts'
 import {
   isExpression,
   isFrom,
@@ -94,12 +93,6 @@ export class ComparedColumns {
         }
       }
     }
-    const changing = new Set(this.#changes.map(({ operand }) => operand.part).filter(isExpression))
-    if (changing.size > 0)
-      for (const scope of queriesIn(tree))
-        await pinChangingNames(scope, changing, binder, async () =>
-          scope === tree ? [] : await this.#types.columnsOf(scope, scope),
-        )
     // A change copies its operand, so the changes within that come first.
     for (const { operand, change } of this.#changes.toReversed()) {
       const { part } = operand

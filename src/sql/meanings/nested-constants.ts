@@ -4,7 +4,6 @@ import { comparedIn, isConstant } from '../parser/faults/query-block.ts'
 import { isNestedConstant } from '../parser/faults/rewrite-faults.ts'
 import { isOfFormerView } from '../parser/former-views.ts'
 import { fieldsOf, statedType, withArguments, withColumns } from '../parser/nodes.ts'
-import { pinChangingNames } from '../parser/pinned-values.ts'
 import { ownExpressions, queriesIn, replaceNode, type Expression } from '../parser/tree.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { OperandTypes } from './operand-types.ts'
@@ -44,7 +43,6 @@ export async function protectNestedConstants(query: CheckedQuery): Promise<void>
       }
     }
   if (boundsOf.size === 0) return
-  for (const scope of scopes) await pinChangingNames(scope, new Set(boundsOf.keys()), binder)
   const template = await binder.expression('coalesce(x, bounds[0])')
   const list = await binder.expression('list_value()')
   // A change copies its operand, so the changes within that come first.

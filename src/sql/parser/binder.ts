@@ -6,6 +6,8 @@ import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, noRows } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
+import { columnNames, unnamedItems } from './names/column-names.ts'
+import { WrittenText } from './names/written-text.ts'
 import { calledName, select, signature } from './nodes.ts'
 import { normalized, withFlatUnions } from './normalized.ts'
 import { located } from './source-text.ts'
@@ -25,8 +27,11 @@ type Parsed =
   | { error: false; statements: { node: Query }[] }
   | { error: true; error_type: string; error_message: string; position?: string }
 
-/** Parsed queries by their text. The size is counted in characters. */
-const parsed = new LRUCache<string, Query>({ maxSize: 200_000, sizeCalculation: (_, sql) => sql.length + 1 })
+/** Parsed queries by their text, with DuckDB's JSON for them. The size is counted in characters of the text. */
+const parsed = new LRUCache<string, { tree: Query; json: string }>({
+  maxSize: 200_000,
+  sizeCalculation: (_, sql) => sql.length + 1,
+})
 
 /** Uses DuckDB as the planner's parser and type checker, over empty tables with the real schemas. */
 export class Binder {
@@ -59,13 +64,27 @@ export class Binder {
 
   /** Undefined for statements that DuckDB has no tree for. @throws SQL_INVALID */
   async parse(sql: string): Promise<Query | undefined> {
-    const query = parsed.get(sql) ?? (await this.#parse(sql))
-    parsed.set(sql, query)
-    return copied(query)
+    return copied((await this.#parse(sql))?.tree)
   }
 
-  async #parse(sql: string): Promise<Query | undefined> {
-    return treeOf(sql, await this.#text(`json_serialize_sql(${literal(sql)})`))
+  /** Parses a user's query, and gives aliases to the columns that have none. @throws SQL_INVALID */
+  async parseNamed(sql: string): Promise<Query | undefined> {
+    const { tree, json } = (await this.#parse(sql)) ?? {}
+    if (tree === undefined || unnamedItems(tree).length === 0) return copied(tree)
+    const written = writtenTree(sql, json!)!
+    for (const [item, name] of columnNames(written, new WrittenText(sql), each => this.callsUdf(each)))
+      item.alias = name
+    return treeOf(sql, serialized(written))
+  }
+
+  /** The parser's own tree, with the locations of its nodes. The planner cannot use it. @throws SQL_INVALID */
+  async parseAsWritten(sql: string): Promise<Query | undefined> {
+    const known = await this.#parse(sql)
+    return known && writtenTree(sql, known.json)
+  }
+
+  async #parse(sql: string): Promise<{ tree: Query; json: string } | undefined> {
+    return parsed.get(sql) ?? remember(sql, await this.#text(`json_serialize_sql(${literal(sql)})`))
   }
 
   async expression(sql: string): Promise<Expression> {
@@ -86,8 +105,8 @@ export class Binder {
       )
       const [text, json] = row!
       const sql = withReusedCtesMaterialized(query, text)
-      if (sql === text && !parsed.has(sql)) parsed.set(sql, treeOf(sql, json))
-      if (signature(parsed.get(sql) ?? (await this.parse(sql))) === wanted)
+      if (sql === text && !parsed.has(sql)) remember(sql, json)
+      if (signature((await this.#parse(sql))?.tree) === wanted)
         return this.#printed.set(wanted, sql).get(wanted)!
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
@@ -160,13 +179,27 @@ export class Binder {
 /** They would make equal trees differ, or have the value that DuckDB assumes without them. */
 const UNUSED_FIELDS = /,"(?:query_location":\d+|is_implicit":\w+|limit_type":"ROW_COUNT")/g
 
+/** The location of a node that the parser has made up. It is too long for a number. */
+const NO_LOCATION = /,"query_location":\d{20}/g
+
 /** @param json What DuckDB has parsed the text to. @throws SQL_INVALID */
+function remember(sql: string, json: string): { tree: Query; json: string } | undefined {
+  const tree = treeOf(sql, json)
+  const entry = tree && { tree, json }
+  parsed.set(sql, entry)
+  return entry
+}
+
 function treeOf(sql: string, json: string): Query | undefined {
+  const tree = writtenTree(sql, json.replaceAll(UNUSED_FIELDS, ''))
+  return tree && normalized(tree)
+}
+
+function writtenTree(sql: string, json: string): Query | undefined {
   // Infinity (from 1e400) is not valid JSON.
-  const plain = json.replaceAll(UNUSED_FIELDS, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
+  const plain = json.replaceAll(NO_LOCATION, '').replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
   const answer = JSON.parse(plain, INEXACT_NUMBER.test(plain) ? keepingDigits : undefined) as Parsed
-  if (!answer.error)
-    return answer.statements.length === 1 ? normalized(answer.statements[0]!.node) : undefined
+  if (!answer.error) return answer.statements.length === 1 ? answer.statements[0]!.node : undefined
   if (answer.error_message.startsWith('Only SELECT')) return undefined
   if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
     throw sqlInvalid(
@@ -177,8 +210,11 @@ function treeOf(sql: string, json: string): Query | undefined {
 
 /** The SQL expression that prints a tree. */
 function printing(node: Query): string {
-  const json = JSON.stringify({ error: false, statements: [{ node: withFlatUnions(node) }] })
-  return `json_deserialize_sql(${literal(json)})`
+  return `json_deserialize_sql(${literal(serialized(withFlatUnions(node)))})`
+}
+
+function serialized(node: Query): string {
+  return JSON.stringify({ error: false, statements: [{ node }] })
 }
 
 /** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */

@@ -14,7 +14,7 @@ import {
   type WindowCall,
 } from './tree.ts'
 import { calledName } from './nodes.ts'
-import { clockName } from './pinned-values.ts'
+import { clockName } from './clocks.ts'
 
 /** Aggregates that do not depend on the order of their rows. */
 const ORDER_FREE = new Set([

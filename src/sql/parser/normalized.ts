@@ -18,7 +18,7 @@ import {
  * which survives printing and parsing.
  */
 
-const OPPOSITES: Record<ComparisonType, ComparisonType> = {
+export const OPPOSITES: Record<ComparisonType, ComparisonType> = {
   COMPARE_EQUAL: 'COMPARE_NOTEQUAL',
   COMPARE_NOTEQUAL: 'COMPARE_EQUAL',
   COMPARE_DISTINCT_FROM: 'COMPARE_NOT_DISTINCT_FROM',
@@ -96,7 +96,7 @@ function isFlat(query: Query): query is FlatSetOperation {
 }
 
 /** Those of nested unions of the same kind too, so that all operands together decide the types of the columns. */
-function operandsOf(operation: SetOperation): Query[] {
+export function operandsOf(operation: SetOperation): Query[] {
   const operands = isFlat(operation) ? operation.children : [operation.left, operation.right]
   if (!operation.setop_type.startsWith('UNION')) return operands
   return operands.flatMap(operand => {

@@ -20,6 +20,7 @@ import { NotDistributable } from './not-distributable.ts'
 /** Longer IN lists would be too expensive to plan. */
 const VALUES_MAX = 10_000
 const MARK = '__pivot_values_'
+const QUERY_WORDS = ['select', 'from', 'with', 'values', 'table']
 
 /**
  * Adds an explicit IN list to each PIVOT. Returns the statement unchanged if the values cannot be listed.
@@ -41,7 +42,7 @@ export async function withPivotValues(
   try {
     // One at a time, because an outer PIVOT may read the columns of an inner one.
     for (let left = lists.length; left > 0; left--) {
-      const tree = await binder.parse(edited(statement.sql, lists).sql)
+      const tree = await binder.parseNamed(edited(statement.sql, lists).sql)
       const first = tree && (await firstUnknown(tree, binder))
       if (first === undefined) return statement
       const list = lists[first.index]!
@@ -56,13 +57,35 @@ export async function withPivotValues(
       list.text = inList(values.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))))
     }
     const listed = editedAgain(statement, lists)
-    return { ...statement, ...listed, tree: await binder.parse(listed.sql) }
+    return { ...statement, ...listed, tree: await binder.parseNamed(listed.sql) }
   } catch (error) {
     // The original query will raise the error against the user's own text.
     if (error instanceof NotDistributable || hasCode(error, 'SQL_INVALID') || hasCode(error, 'NOT_FOUND'))
       return statement
     throw error
   }
+}
+
+/** Edits that give a dynamic PIVOT a tree, though not its result. The text that the user wrote all stays. */
+export function anyPivotValues(tokens: readonly Token[]): Edit[] {
+  return itemsOfOn(tokens).flatMap((item): Edit[] => {
+    const { end } = item.at(-1)!
+    const keyword = item.find(each => isWord(each, 'in'))
+    if (keyword === undefined) return [{ start: end, end, text: inList([MARK]) }]
+    // A subquery becomes one of several values.
+    const open = tokens[tokens.indexOf(keyword) + 1]
+    if (!isSign(open, '(')) return []
+    const list = tokens.filter(({ start }) => start >= open!.start && start < end)
+    return isWord(
+      list.find(each => !isSign(each, '(')),
+      ...QUERY_WORDS,
+    )
+      ? [
+          { start: keyword.end, end: keyword.end, text: ' (NULL, ' },
+          { start: end, end, text: ')' },
+        ]
+      : []
+  })
 }
 
 function inList(values: readonly string[]): string {
@@ -76,6 +99,11 @@ function isUnfit(value: string): boolean {
 
 /** The end offsets of the ON items that lack an IN list. */
 function placesOfLists(tokens: readonly Token[]): number[] {
+  return itemsOfOn(tokens).flatMap(item => (item.some(each => isWord(each, 'in')) ? [] : item.at(-1)!.end))
+}
+
+/** The outermost tokens of each ON item. */
+function itemsOfOn(tokens: readonly Token[]): Token[][] {
   return tokens.flatMap((token, index) => {
     if (!isWord(token, 'pivot', 'pivot_wider')) return []
     const own = outermost(tokens.slice(index + 1))
@@ -87,7 +115,7 @@ function placesOfLists(tokens: readonly Token[]): number[] {
       if (isSign(each, ',')) items.push([])
       else items.at(-1)!.push(each)
     }
-    return items.flatMap(item => (item.some(each => isWord(each, 'in')) ? [] : (item.at(-1)?.end ?? [])))
+    return items.filter(({ length }) => length > 0)
   })
 }
 

@@ -23,7 +23,7 @@ export interface ReaderCall {
 export interface Statement extends EditedText {
   /** As the user wrote it. `sql` has variables for its parameters, and names for readers, versions and SHOW TABLES. */
   text: string
-  /** Undefined for a dynamic PIVOT, which DuckDB cannot serialize. */
+  /** Its computed columns all have aliases. Undefined for a dynamic PIVOT, which DuckDB cannot serialize. */
   tree: Query | undefined
   readers: Map<string, ReaderCall>
   versions: Map<string, TableVersion>
@@ -87,7 +87,7 @@ export async function readStatement(
   const plain = edited(text, [...variables(tokens, values), ...listings(tokens)], 0, tokens.at(-1)!.end)
   const { readers, ...named } = withNamedReaders(plain)
   const { sql, origin, versions } = withNamedVersions(named)
-  const tree = await binder.parse(sql).catch((error: unknown) => {
+  const tree = await binder.parseNamed(sql).catch((error: unknown) => {
     throw relocated(error, text, origin)
   })
   await checkCalls(text, sql, tree, binder)

@@ -56,7 +56,7 @@ interface ExpressionFields {
     order_bys: { type: 'ORDER_MODIFIER'; orders: Order[] }
   }
   /** `lhs` holds the parameters. JSON's `->` also parses as a lambda. */
-  LAMBDA: { type: 'LAMBDA'; lhs: Expression; expr: Expression }
+  LAMBDA: { type: 'LAMBDA'; lhs: Expression; expr: Expression; syntax_type?: string }
   OPERATOR: { type: OperatorType; children: Expression[] }
   PARAMETER: { type: 'VALUE_PARAMETER'; identifier: string }
   /** `#1` has the index 1. */
@@ -101,9 +101,16 @@ interface ExpressionFields {
 
 type ExpressionClass = keyof ExpressionFields
 
+interface ExpressionBase<Class> {
+  class: Class
+  alias: string
+  /** The offset in the text, in bytes. Only `Binder.parseAsWritten` keeps it. */
+  query_location?: number
+}
+
 /** The expressions of some classes, such as `ExpressionOf<'FUNCTION' | 'WINDOW'>`. */
 export type ExpressionOf<Class extends ExpressionClass> = {
-  [Each in Class]: { class: Each; alias: string } & ExpressionFields[Each]
+  [Each in Class]: ExpressionBase<Each> & ExpressionFields[Each]
 }[Class]
 
 /** A union that `class` discriminates. */

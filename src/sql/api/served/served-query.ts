@@ -93,7 +93,7 @@ export async function startBoundRows<Shape>(
 
 async function shapeOf({ columns, tree, binder }: BoundQuery, text: string): Promise<ResultShape> {
   const named = tree === undefined ? columns : await binder.describe(tree)
-  const written = await binder.parse(text).catch((error: unknown) => {
+  const written = await binder.parseAsWritten(text).catch((error: unknown) => {
     if (toWire(error).code !== 'SQL_INVALID') throw error
     return undefined
   })

@@ -103,7 +103,7 @@ export async function inlineViews(
     const { tree: body } = statement
     if (body === undefined || (isOfReader && !onlyPicksColumns(statement))) continue
     const own = await view.scope.findAll(statement, lookup, action)
-    await pinColumnNames(body, binder)
+    pinColumnNames(body)
     if (view.scope.isFormerView) markAsFormerView(body)
     inlined++
     for (const inner of outerTables(body)) {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { containsType, isInstant, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { Database } from '../../duckdb/database.ts'
-import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { folded, identifier, noRows, withUniqueNames } from '../../duckdb/sql-text.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, identifier, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { withoutUrlSecrets } from '../../sources/catalog/named-tables.ts'
 import { reportFallback } from './fallbacks.ts'
 import { checkNames, standInsFor } from './planned-functions.ts'
@@ -32,6 +32,7 @@ import { Binder } from '../../parser/binder.ts'
 import { isDeterministic } from '../../parser/determinism.ts'
 import { markAsFormerView } from '../../parser/former-views.ts'
 import { Functions } from '../../parser/functions.ts'
+import { withAliasesInText } from '../../parser/names/aliases-in-text.ts'
 import { limit } from '../../parser/nodes.ts'
 import { withPivotValues } from '../../parser/pivot-values.ts'
 import { pinColumnNames, wrapSummarize } from '../../parser/pinned-values.ts'
@@ -195,11 +196,10 @@ class QueryRun {
     const binder = this.#binder
     wrapSummarize(tree)
     if (this.#spec.tables.isFormerView) markAsFormerView(tree)
-    // Inlining and all later passes would change the names that DuckDB makes up.
-    await pinColumnNames(tree, binder)
+    pinColumnNames(tree)
     const query = await this.#declare(tree, named)
     for (const pass of BEFORE_BINDING) await pass(query)
-    const names = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    const names = withUniqueNames(await binder.describe(tree))
     for (const pass of AFTER_BINDING) await pass(query)
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
     const lineage = query.lineage()
@@ -302,30 +302,10 @@ class QueryRun {
     return await textsOf(purpose, part, this.#spec, this.#action, this.#runner.reports)
   }
 
-  /** A tree has lost how lambdas, intervals and IS TRUE were written, which shows in implicit column names. */
-  async #namedAsWritten(
-    columns: TypedColumn[],
-    sources: ReadonlyMap<string, TableSource>,
-  ): Promise<TypedColumn[]> {
-    const mayDiffer = ({ name }: TypedColumn): boolean =>
-      / -> |\bto_\w+\(CAST\(|DISTINCT FROM CAST\('[tf]'/.test(name)
-    if (!columns.some(mayDiffer)) return columns
-    const tables = new Map<string, string>()
-    for (const [name, source] of sources)
-      tables.set(folded(name), `${identifier(name)} AS (${noRows(await this.#columnsOf(source))})`)
-    const prefix = tables.size === 0 ? '' : `WITH ${[...tables.values()].join(', ')} `
-    const sql = `${prefix}FROM (\n${this.#statement.sql}\n)`
-    const written = await this.#binder.describeText(sql).catch(ignoreDuckError)
-    return columns.map((each, at) =>
-      mayDiffer(each) && !each.name.includes('$')
-        ? { ...each, name: written?.[at]?.name ?? each.name }
-        : each,
-    )
-  }
-
   /** The fallback without a usable tree: the user's text runs in a single task, and errors refer to that text. */
   async #bindText(sources: ReadonlyMap<string, TableSource>, reason: string): Promise<BoundQuery> {
-    const sql = `FROM (\n${this.#statement.sql}\n)`
+    const statement = await withAliasesInText(this.#statement, this.#binder)
+    const sql = `FROM (\n${statement.sql}\n)`
     const named = [...sources].filter(
       ([name, source], index, all) =>
         index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
@@ -346,7 +326,7 @@ class QueryRun {
       this.#statement.tree === undefined
         ? await this.#runner.columnsOf(await step())
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
-            throw await bindError(error, this.#statement, this.#binder)
+            throw await bindError(error, statement, this.#binder)
           })
     reportFallback(reason, this.#statement.text)
     await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
