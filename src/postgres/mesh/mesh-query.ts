@@ -33,7 +33,7 @@ const COUNT_MAX = 65_535
 export class MeshQuery {
   readonly #request: QueryRequest
   readonly #scope: QueryScope
-  readonly #text: WrittenText
+  readonly #written: WrittenText
   /** The `$1`, `$2` and so on in the text. */
   readonly #uses: (Token & { number: number })[]
   /** What the mesh was last given. */
@@ -42,8 +42,8 @@ export class MeshQuery {
   constructor(request: QueryRequest, scope: QueryScope) {
     this.#request = request
     this.#scope = scope
-    this.#text = new WrittenText(request.query.sql)
-    const parameters = this.#text.tokens.filter(({ kind }) => kind === 'parameter')
+    this.#written = new WrittenText(request.query.sql)
+    const parameters = this.#written.tokens.filter(({ kind }) => kind === 'parameter')
     this.#uses = parameters.map(token => ({
       ...token,
       number: Number(/^\$(\d+)$/.exec(token.value)?.[1] ?? 0),
@@ -64,7 +64,7 @@ export class MeshQuery {
     const table = await this.#table(parameters)
     const started = binding && (await startRows(table, query.sql, textOf, signal))
     const shape = usual ?? started?.shape ?? (await resultShape(table, query.sql, signal))
-    const columns = withPostgresNames(shape.columns, shape.written, this.#text)
+    const columns = withPostgresNames(shape.columns, shape.written, this.#written)
     if (columns.length > COUNT_MAX) throw failure('limitExceeded', `a result may have ${COUNT_MAX} columns`)
     return { description: { parameters, fields: columns.map(fieldOf) }, csv: started?.csv }
   }
@@ -110,7 +110,7 @@ export class MeshQuery {
     })
     this.#text = edited(query.sql, edits)
     const options = { values, timeZone }
-    if (isWord(this.#text.tokens[0], 'explain', 'describe', 'desc', 'show'))
+    if (isWord(this.#written.tokens[0], 'explain', 'describe', 'desc', 'show'))
       return (await this.#scope.execute(this.#text.sql, options)).table!
     return (await this.#scope.attach()).sql(this.#text.sql, { ...options, meshOnly: true })
   }

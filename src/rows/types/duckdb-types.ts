@@ -59,6 +59,9 @@ const BY_NAME = new Map<string, ScalarType>([
 
 const LIST = /^(.*)\[(\d*)\]$/s
 const PARAMETERIZED = /^([A-Z]+)\((.*)\)$/s
+/** The keywords that DuckDB 2.0 has added. It parses them as fields without quotes, which is how users know them. */
+const NEEDLESSLY_QUOTED =
+  /^"(?:approx|(?:dis)?connect|destroy|distance|exact|nearest|register|resources?|secure|similarity|tuple)"$/i
 const NAMED_FIELD = /^("(?:[^"]|"")*"|[^\s("]+) (?!WITH TIME ZONE)(.*)$/s
 /** Quoted names and texts are matched too, so that the signs in them are skipped. */
 const PUNCTUATION = /"(?:[^"]|"")*"|'(?:[^']|'')*'|[(),]/g
@@ -93,7 +96,8 @@ export function parseSqlType(text: string): DataType {
 function parseField(text: string): StructField {
   const [, name = '', typeName = text] = NAMED_FIELD.exec(text) ?? []
   const type = parseSqlType(typeName)
-  return name.startsWith('"') ? { name: unquoted(name), type } : { name, type, isUnquoted: true }
+  if (!name.startsWith('"')) return { name, type, isUnquoted: true }
+  return { name: unquoted(name), type, ...(NEEDLESSLY_QUOTED.test(name) && { isUnquoted: true }) }
 }
 
 function commaSeparated(text: string): string[] {

@@ -163,6 +163,8 @@ export interface Join extends FromBase {
   join_type: string
   ref_type: string
   using_columns: string[]
+  /** False for CROSS JOIN, and else absent. Only `Binder.parseAsWritten` keeps it. */
+  is_implicit?: boolean
 }
 
 export interface DerivedTable extends FromBase {

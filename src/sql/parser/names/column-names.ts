@@ -32,7 +32,9 @@ export function unnamedItems(query: Query): Expression[] {
 
 function isNamedByColumns(item: Expression): boolean {
   if (item.class === 'COLUMN_REF' || item.class === 'POSITIONAL_REFERENCE') return true
-  return ownExpressions(item).some(each => each.class === 'STAR')
+  const parts = ownExpressions(item)
+  const counted = parts.flatMap(each => (calledName(each) === 'count' ? argumentsOf(each) : []))
+  return parts.some(each => each.class === 'STAR' && (each.columns || !counted.includes(each)))
 }
 
 /** The name of each of the `unnamedItems`. @param query As it was written, with the locations of its nodes. */
@@ -61,8 +63,10 @@ function spellingOf(item: Expression, callsUdf: (tree: Expression) => boolean): 
   if (parts.some(each => calledName(each) === 'getvariable')) return 'printed'
   const isLostInPrint = (each: Expression): boolean =>
     each.class === 'LAMBDA' ||
-    (calledName(each).startsWith('to_') && argumentsOf(each)[0]?.class === 'CAST') ||
-    (each.class === 'COMPARISON' && each.type.endsWith('DISTINCT_FROM') && isBoolean(each.right))
+    (calledName(each).startsWith('to_') && isPrintedAsCast(argumentsOf(each)[0])) ||
+    (each.class === 'COMPARISON' &&
+      each.type.endsWith('DISTINCT_FROM') &&
+      typeOfConstant(each.right) === 'BOOLEAN')
   if (parts.some(isLostInPrint)) return 'written'
   const isReplaced = (each: Expression): boolean =>
     each.class === 'SUBQUERY' ||
@@ -71,6 +75,10 @@ function spellingOf(item: Expression, callsUdf: (tree: Expression) => boolean): 
   return parts.some(isReplaced) ? 'printed' : 'reparsed'
 }
 
-function isBoolean(expression: Expression): boolean {
-  return expression.class === 'CONSTANT' && expression.value.type.id === 'BOOLEAN'
+function isPrintedAsCast(part: Expression | undefined): boolean {
+  return part?.class === 'CAST' ? !part.try_cast : typeOfConstant(part) === 'DOUBLE'
+}
+
+function typeOfConstant(part: Expression | undefined): string | undefined {
+  return part?.class === 'CONSTANT' ? part.value.type.id : undefined
 }

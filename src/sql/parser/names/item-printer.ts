@@ -1,4 +1,4 @@
-import { folded, literal } from '../../duckdb/sql-text.ts'
+import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { caseWhen, constant, constantValue, fieldsOf, itemName, parameterOf } from '../nodes.ts'
 import { OPPOSITES } from '../normalized.ts'
 import { argumentsAt, isSign, isWord } from '../tokens.ts'
@@ -40,7 +40,10 @@ const UNITS = /^(year|quarter|month|week|day|hour|minute|(?:milli|micro)?second|
 export function isSpecialSyntax(call: FunctionCall, written: WrittenText): boolean {
   if (call.schema !== '' || isSign(written.tokenOf(call, -1), '.')) return false
   const token = written.tokenOf(call)
-  if (token === undefined && call.function_name === 'list_value') return false
+  // Of the calls that the parser makes up, only those of a list comprehension were in that schema.
+  if (token === undefined && (call.function_name === 'row' || call.function_name === 'list_value'))
+    return false
+  if (call.children[0]?.class === 'STAR' && token === undefined) return false
   if (!isSign(written.tokenOf(call, 1), '(')) return SYNTAX_FUNCTIONS.test(call.function_name)
   if (isWord(token, ...SPECIAL_FORMS)) return call.function_name === 'timezone' || !call.is_operator
   return SYNTAX_FUNCTIONS.test(call.function_name) && folded(token!.value) !== call.function_name
@@ -132,7 +135,8 @@ export class ItemPrinter implements ExpressionPrinter {
     let start = isCall ? tokens.slice(0, close).findLastIndex(each => isWord(each, 'as')) + 1 : at
     while (isSign(tokens[start], ':')) start++
     const given = isSign(tokens[start + 1], '(') ? argumentsAt(tokens, start + 1).items.flat() : []
-    const implied = isWord(tokens[start], 'char', 'character', 'bit') ? '1' : ''
+    const implied =
+      isWord(tokens[start], 'char', 'character', 'bit') && !isWord(tokens[start + 1], 'varying') ? '1' : ''
     const parameters = given.map(({ value }) => value).join(', ') || implied
     if (parameters === '' && name === 'TIMESTAMP') return text
     return text.replace(whole, parameters === '' ? name! : `${name}(${parameters})`)
@@ -191,9 +195,16 @@ export class ItemPrinter implements ExpressionPrinter {
       return `(${this.text(first!)} ${name} ${this.text(second!)})`
     if (name === 'factorial' && isSign(token, '!')) return `((${this.text(first!)})!)`
     if (name === 'if' && children.length === 3) return this.text(caseWhen(first!, second!, third!))
+    if (name === 'count' && first?.class === 'STAR' && !first.columns)
+      return this.text({ ...call, function_name: 'count_star', children: [] })
     if (name === 'getvariable' && !this.isAsWritten) return `$${parameterOf(call)}`
     const [key, otherKey] = order.orders
-    if (name === 'list' && key && !otherKey && this.text(key.expression) === listText(children, this)) {
+    if (
+      name === 'list' &&
+      key &&
+      !otherKey &&
+      folded(this.text(key.expression)) === folded(listText(children, this))
+    ) {
       const unsorted = this.text({ ...call, order_bys: { ...order, orders: [] } })
       return `list_sort(${unsorted}, ${literal(key.type)}, ${literal(key.null_order)})`
     }
@@ -231,7 +242,7 @@ export class ItemPrinter implements ExpressionPrinter {
 
   #window(call: WindowCall): string {
     const token = this.#written.tokenOf(call)
-    const name = isWord(token, 'first', 'last') ? token!.value : call.function_name
+    const name = ['first', 'last'].find(each => each === folded(token?.value ?? '')) ?? call.function_name
     const operands = [...call.children, call.offset_expr, call.default_expr].filter(each => each !== null)
     const over = [
       call.partitions.length === 0 ? '' : ` PARTITION BY ${listText(call.partitions, this)}`,
@@ -269,7 +280,9 @@ export class ItemPrinter implements ExpressionPrinter {
     )
     const renamed = star.rename_list.map(({ key, value }) => `${path(key)} AS ${quotedIfNeeded(value)}`)
     const text = [
-      star.relation_name ? `${quotedIfNeeded(star.relation_name)}.*` : '*',
+      star.relation_name
+        ? `${this.isAsWritten ? star.relation_name : identifier(star.relation_name)}.*`
+        : '*',
       list('EXCLUDE', [...star.exclude_list.map(quotedIfNeeded), ...star.qualified_exclude_list.map(path)]),
       list('REPLACE', replaced),
       list('RENAME', renamed),

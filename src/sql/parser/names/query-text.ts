@@ -1,5 +1,7 @@
+import { literal } from '../../duckdb/sql-text.ts'
+import { fieldsOf } from '../nodes.ts'
 import { operandsOf } from '../normalized.ts'
-import type { Expression, From, Join, Modifier, Order, Query, Sample, Select } from '../tree.ts'
+import type { Expression, From, Join, Modifier, Order, Pivot, Query, Sample, Select } from '../tree.ts'
 import { quotedIfNeeded } from './keywords.ts'
 
 /** Subqueries as they stand in the names of columns. The odd spaces are those of DuckDB 1.5. */
@@ -15,6 +17,11 @@ const ORDER_WORDS: Readonly<Record<string, string>> = {
   DESCENDING: ' DESC',
   'NULLS FIRST': ' NULLS FIRST',
   'NULLS LAST': ' NULLS LAST',
+}
+
+const CTE_HINTS: Readonly<Record<string, string>> = {
+  CTE_MATERIALIZE_ALWAYS: 'MATERIALIZED ',
+  CTE_MATERIALIZE_NEVER: 'NOT MATERIALIZED ',
 }
 
 export function listText(expressions: readonly Expression[], printer: ExpressionPrinter): string {
@@ -41,9 +48,10 @@ export function queryText(query: Query, printer: ExpressionPrinter): string {
 }
 
 function withText({ cte_map: { map: ctes } }: Query, printer: ExpressionPrinter): string {
-  const texts = ctes.map(({ key, value: { aliases, query } }) => {
+  const texts = ctes.map(({ key, value: { aliases, query, materialized = '' } }) => {
     const columns = aliases.length === 0 ? '' : ` (${namesText(aliases)})`
-    return `${quotedIfNeeded(key)}${columns} AS (${queryText(query.node, printer)})`
+    const hint = (printer.isAsWritten && CTE_HINTS[materialized]) || ''
+    return `${quotedIfNeeded(key)}${columns} AS ${hint}(${queryText(query.node, printer)})`
   })
   const isRecursive = ctes.some(({ value }) => value.query.node.type === 'RECURSIVE_CTE_NODE')
   return ctes.length === 0 ? '' : `WITH ${isRecursive ? 'RECURSIVE ' : ''}${texts.join(', ')}`
@@ -56,15 +64,19 @@ function bodyText(query: Query, printer: ExpressionPrinter): string {
     return `${operand(query.left)} UNION ${query.union_all ? ' ALL ' : ''}${operand(query.right)}`
   const [kind, ...byName] = query.setop_type.split('_')
   const operator = [kind, ...(query.setop_all ? ['ALL'] : []), ...byName].join(' ')
-  const joined = (some: readonly string[]): string => {
-    const middle = kind === 'UNION' ? some.length >> 1 : some.length - 1
-    const halves = [some.slice(0, middle), some.slice(middle)]
-    return halves.map(half => (half.length === 1 ? half[0] : `(${joined(half)})`)).join(` ${operator} `)
-  }
-  return joined(operandsOf(query).map(operand))
+  const operands = operandsOf(query).map(operand)
+  const pair = (left: string, right: string): string => `(${left} ${operator} ${right})`
+  if (kind !== 'UNION') return operands.reduce(pair).slice(1, -1)
+  let [first, ...rest] = operands
+  if (printer.isAsWritten) return `${first} ${rest.map(each => `${operator} ${each}`).join('')}`
+  // A serialized union had its further operands in pairs, and pairs of pairs.
+  while (rest.length > 1)
+    rest = rest.flatMap((each, at, all) => (at % 2 ? [] : all[at + 1] ? pair(each, all[at + 1]!) : each))
+  return `${first} ${operator} ${rest[0]}`
 }
 
 function selectText(query: Select, printer: ExpressionPrinter): string {
+  if (query.from_table.type === 'SHOW_REF') return sourceText(query.from_table, printer)
   const distinct = query.modifiers.find(each => each.type === 'DISTINCT_MODIFIER')
   const keys = listText(distinct?.distinct_on_targets ?? [], printer)
   const items = query.select_list.map(item => printer.text(item) + aliasText(item.alias))
@@ -75,7 +87,7 @@ function selectText(query: Select, printer: ExpressionPrinter): string {
     groupText(query, printer),
     clauseText(' HAVING ', query.having, printer),
     clauseText(' QUALIFY ', query.qualify, printer),
-    query.sample ? ` USING SAMPLE ${sampleSize(query.sample)} (${sampleOptions(query.sample)})` : '',
+    query.sample ? sampleText(query.sample) : '',
   ].join('')
 }
 
@@ -102,7 +114,10 @@ function fromText(from: From, printer: ExpressionPrinter): string {
     sourceText(from, printer),
     aliasText(from.alias),
     names.length === 0 ? '' : `(${namesText(names)})`,
-    sample ? ` TABLESAMPLE ${sample.method}(${sampleSize(sample).replace('%', ' PERCENT')})` : '',
+    sample
+      ? ` TABLESAMPLE ${sample.method}(${sizeOf(sample)} ${sample.is_percentage ? 'PERCENT' : 'ROWS'})`
+      : '',
+    sample && sample.seed !== -1 ? `REPEATABLE (${JSON.stringify(sample.seed)})` : '',
   ].join('')
 }
 
@@ -126,17 +141,45 @@ function sourceText(from: From, printer: ExpressionPrinter): string {
     case 'SHOW_REF':
       return `${from.show_type === 'SUMMARY' ? 'SUMMARIZE' : 'DESCRIBE'} (${queryText(from.query!, printer)})`
     case 'PIVOT':
-      return `${fromText(from.source, printer)} PIVOT (${listText(from.aggregates, printer)})`
+      return pivotText(from, printer)
     case 'EMPTY':
       return ''
   }
+}
+
+function pivotText(
+  { source, aggregates, unpivot_names: values, pivots, groups }: Pivot,
+  printer: ExpressionPrinter,
+): string {
+  const tuple = (texts: string[]): string => (texts.length === 1 ? texts[0]! : `(${texts.join(', ')})`)
+  const entryText = (entry: Expression): string =>
+    tuple(
+      fieldsOf(entry).map(each =>
+        each.class === 'COLUMN_REF' ? literal(each.column_names.at(-1)!) : printer.text(each),
+      ),
+    )
+  const lists = pivots.map(({ pivot_expressions: keys, unpivot_names: names, entries }) => {
+    const texts = entries.map(
+      ({ star_expr: entry, alias }) => (entry ? entryText(entry) : '') + aliasText(alias),
+    )
+    const key = keys.length > 0 ? `(${listText(keys, printer)})` : tuple(names.map(quotedIfNeeded))
+    return ` ${key} IN (${texts.join(', ')})`
+  })
+  const head =
+    values.length > 0
+      ? `UNPIVOT (${tuple(values.map(quotedIfNeeded))}`
+      : `PIVOT (${aggregates.map(each => printer.text(each) + aliasText(each.alias)).join(', ')}`
+  const grouping = groups.length === 0 ? '' : ` GROUP BY ${groups.join(', ')}`
+  return `${fromText(source, printer)} ${head} FOR${lists.join('')}${grouping})`
 }
 
 function joinText(join: Join, printer: ExpressionPrinter): string {
   const joined = (operator: string): string =>
     `${fromText(join.left, printer)} ${operator} ${fromText(join.right, printer)}`
   if (join.ref_type === 'CROSS')
-    return printer.isAsWritten ? joined(',') : `${joined('INNER JOIN')} ON (CAST('t' AS BOOLEAN))`
+    return printer.isAsWritten
+      ? joined(join.is_implicit === false ? 'CROSS JOIN' : ',')
+      : `${joined('INNER JOIN')} ON (CAST('t' AS BOOLEAN))`
   if (join.ref_type === 'POSITIONAL') return joined('POSITIONAL JOIN')
   return [
     joined(`${join.ref_type === 'REGULAR' ? '' : `${join.ref_type} `}${join.join_type} JOIN`),
@@ -145,12 +188,13 @@ function joinText(join: Join, printer: ExpressionPrinter): string {
   ].join('')
 }
 
-function sampleSize({ sample_size: size, is_percentage: isPercentage }: Sample): string {
-  return JSON.stringify(size.value) + (isPercentage ? '%' : '')
+function sampleText(sample: Sample): string {
+  const seed = sample.seed === -1 ? '' : `, ${JSON.stringify(sample.seed)}`
+  return ` USING SAMPLE ${sizeOf(sample)}${sample.is_percentage ? '%' : ''} (${sample.method}${seed})`
 }
 
-function sampleOptions({ method, seed }: Sample): string {
-  return seed === -1 ? method : `${method}, ${JSON.stringify(seed)}`
+function sizeOf(sample: Sample): string {
+  return JSON.stringify(sample.sample_size.value)
 }
 
 function aliasText(alias: string): string {

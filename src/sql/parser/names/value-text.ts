@@ -78,6 +78,8 @@ function integerOf(value: unknown): bigint {
 /** `1000.0`, `1e+16` and `1e-05`. */
 function doubleText(value: number): string {
   const size = Math.abs(value)
+  if (Object.is(value, -0)) return '-0.0'
+  if (size === Infinity) return value < 0 ? '-1e1000' : '1e1000'
   if (size === 0 || (size >= 1e-4 && size < 1e16)) return Number.isInteger(value) ? `${value}.0` : `${value}`
   return value.toExponential().replace(/(?<=e[+-])\d$/, '0$&')
 }

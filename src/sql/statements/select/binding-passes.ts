@@ -12,6 +12,7 @@ import type { Binder } from '../../parser/binder.ts'
 import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
 import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
+import { nameUnpackedColumns } from '../../parser/names/unpacked-columns.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
@@ -40,6 +41,7 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 /** These run before the tree is first bound, which may fail without them. */
 export const BEFORE_BINDING: readonly BindingPass[] = [
   ({ tree, schemas }) => checkLateralAliases(tree, [...schemas.values()].flat()),
+  ({ tree, binder }) => nameUnpackedColumns(tree, binder),
   pinClocks,
   useTwinsInTry,
   // It asks DuckDB for types, so all else must bind by now.
