@@ -94,7 +94,9 @@ function unnested(call: FunctionCall, scope: Scope, resolver: ExpressionResolver
   for (; levels > 0 && stepsOf(value).includes(ELEMENTS); levels--) value = partOf(value, ELEMENTS)
   if (levels > 0 && fieldStepsOf(value).length > 0) return fieldColumns(value, levels)
   const mayBeStruct = levels > 0 && value.some(({ how, type }) => how === 'unknown' || type === undefined)
-  return [{ name: nameOf(call), value, isUncertain: mayBeStruct && call.alias === '' }]
+  // A user's alias suggests one column. The alias that the parser makes of the call's text does not.
+  const isUncertain = mayBeStruct && (call.alias === '' || call.alias.includes('('))
+  return [{ name: isUncertain ? '' : nameOf(call), value, isUncertain }]
 }
 
 /** Undefined unless the options are absent, `recursive := true` or a constant `max_depth`. */

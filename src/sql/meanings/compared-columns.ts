@@ -75,7 +75,7 @@ export class ComparedColumns {
 
   /** Changes the tree. */
   async convert(): Promise<void> {
-    const { tree, tables, binder } = this.#query
+    const { tree, tables } = this.#query
     const mayCast = [...tables.values()]
       .flat()
       .some(({ type }) => containsType(type, part => this.#exactCast(part) !== undefined))

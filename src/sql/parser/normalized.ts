@@ -64,6 +64,9 @@ function plainForm(expression: Expression): Expression | undefined {
   const { function_name: name, children } = expression
   if (name === 'if' && children.length === 3 && expression.schema === '')
     return caseWhen(children[0]!, children[1]!, children[2]!)
+  // count(t.*) counts rows.
+  if (name === 'count' && children[0]?.class === 'STAR' && !children[0].columns)
+    return { ...expression, function_name: 'count_star', children: [] }
   // LIKE with ESCAPE is printed as a call.
   return expression.is_operator && name.endsWith('like_escape') ? functionCall(name, children) : undefined
 }

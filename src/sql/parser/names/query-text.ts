@@ -67,7 +67,8 @@ function bodyText(query: Query, printer: ExpressionPrinter): string {
   const operands = operandsOf(query).map(operand)
   const pair = (left: string, right: string): string => `(${left} ${operator} ${right})`
   if (kind !== 'UNION') return operands.reduce(pair).slice(1, -1)
-  let [first, ...rest] = operands
+  const [first] = operands
+  let rest = operands.slice(1)
   if (printer.isAsWritten) return `${first} ${rest.map(each => `${operator} ${each}`).join('')}`
   // A serialized union had its further operands in pairs, and pairs of pairs.
   while (rest.length > 1)

@@ -1,7 +1,7 @@
-import type { Binder } from '../binder.ts'
-import { argumentsOf, functionCall, itemName, operation, select, withArguments } from '../nodes.ts'
-import { ifDistributable } from '../not-distributable.ts'
-import { copied, ownExpressions, queriesIn, rewritten, type Expression, type Query } from '../tree.ts'
+import type { Binder } from './binder.ts'
+import { argumentsOf, functionCall, itemName, operation, select, withArguments } from './nodes.ts'
+import { ifDistributable } from './not-distributable.ts'
+import { copied, ownExpressions, queriesIn, rewritten, type Expression, type Query } from './tree.ts'
 
 /** The planner's trees do not show how a call was written. These nearly always come from special syntax. */
 const USUALLY_SPECIAL = new Set(['list_value', 'row', 'trim', 'substring'])

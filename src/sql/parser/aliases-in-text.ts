@@ -1,12 +1,12 @@
-import { ignoring } from '../../../base/errors.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../binder.ts'
-import { anyPivotValues } from '../pivot-values.ts'
-import { edited, editedAgain, type Edit, type EditedText } from '../source-text.ts'
-import { isSign, isWord, tokensOf, type Token } from '../tokens.ts'
-import { expressionsIn } from '../tree.ts'
-import { columnNames } from './column-names.ts'
-import { WrittenText } from './written-text.ts'
+import { ignoring } from '../../base/errors.ts'
+import { identifier } from '../duckdb/sql-text.ts'
+import type { Binder } from './binder.ts'
+import { anyPivotValues } from './pivot-values.ts'
+import { edited, editedAgain, type Edit, type EditedText } from './source-text.ts'
+import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { expressionsIn } from './tree.ts'
+import { columnNames } from './names/column-names.ts'
+import { WrittenText } from './names/written-text.ts'
 
 /** The reserved words that can follow the last item of a SELECT, or the last aggregate of a PIVOT. */
 const CLAUSES = [
