@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { isMainThread, type TransferListItem } from 'node:worker_threads'
+import { isMainThread, type Transferable } from 'node:worker_threads'
+import { inspectTemporalValues } from '../../../base/temporal.ts'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
@@ -62,6 +63,7 @@ const RESULT_FILE_BYTES_MIN = 2 ** 20
 const port = isMainThread ? await processPort() : threadPort()
 const { settings, cells, memory, filePrefix } = port
 usePackagesOf(settings.packages)
+inspectTemporalValues()
 const disk = { prefix: filePrefix, reserveBytes: settings.diskReserveBytes, peer: settings.self }
 const spills = new SpillFiles({ ...disk, directory: settings.spillDirectory })
 const runner = new TaskRunner({ fragmentSource, tableChecker })
@@ -117,7 +119,7 @@ onNativeAddon(() => sampler.stop())
 /** A worker inherits its peer's environment. A program's own variables are set later, and so do not count. */
 const maySample = !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_SAMPLING'] ?? '')
 
-function post(message: FromWorker, transfer: TransferListItem[] = []): void {
+function post(message: FromWorker, transfer: Transferable[] = []): void {
   port.post(message, transfer)
 }
 
@@ -365,7 +367,7 @@ function retire(): void {
   post({ type: 'retiring' })
 }
 
-function transferable(outcome: { type: string; bytes?: Uint8Array }): TransferListItem[] {
+function transferable(outcome: { type: string; bytes?: Uint8Array }): Transferable[] {
   const buffer = outcome.bytes?.buffer
   return buffer instanceof ArrayBuffer && buffer.byteLength === outcome.bytes?.byteLength ? [buffer] : []
 }
