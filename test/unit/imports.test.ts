@@ -304,7 +304,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'first-rows total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',
     },
   ],
-  'src/sql/parser': [{ faults: 'avoid-faults rewrite-faults' }],
+  'src/sql/parser': [
+    { faults: 'avoid-faults rewrite-faults', names: 'column-names item-printer written-text' },
+  ],
   'src/sql/planner': [
     { subqueries: 'branches inner-queries outer-query set-operation' },
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
