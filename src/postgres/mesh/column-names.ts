@@ -2,7 +2,7 @@ import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../../sql/duckdb/sql-text.ts'
 import {
   isSpecialSyntax,
-  operandsOf,
+  windowName,
   ownExpressions,
   type Expression,
   type Query,
@@ -48,7 +48,7 @@ export function withPostgresNames(
 
 function selectList(query: Query): Expression[] {
   if (query.type === 'SELECT_NODE') return query.select_list
-  return selectList(query.type === 'SET_OPERATION_NODE' ? operandsOf(query)[0]! : query.left)
+  return selectList(query.left)
 }
 
 function nameOf(item: Expression | undefined, text: WrittenText): string | undefined {
@@ -61,9 +61,12 @@ function nameOf(item: Expression | undefined, text: WrittenText): string | undef
     }
     case 'FUNCTION':
       if (item.function_name === 'count_star') return 'count'
-      return (isSpecialSyntax(item, text) && BY_SYNTAX[item.function_name]) || item.function_name
+      if (!isSpecialSyntax(item, text)) return item.function_name
+      return item.function_name.endsWith('like_escape')
+        ? undefined
+        : (BY_SYNTAX[item.function_name] ?? item.function_name)
     case 'WINDOW':
-      return item.function_name === 'count_star' ? 'count' : item.function_name
+      return windowName(item, text)
     case 'COLUMN_REF':
       return item.column_names.at(-1)
     case 'CAST':
@@ -78,5 +81,6 @@ function nameOf(item: Expression | undefined, text: WrittenText): string | undef
 
 function weakName(item: Expression, { type }: TypedColumn): string {
   if (item.class === 'CASE') return 'case'
+  // DuckDB parses TRUE as a cast.
   return item.class === 'CAST' && type.kind !== 'boolean' ? postgresType(type).name : '?column?'
 }

@@ -6,6 +6,7 @@ import { loadSnapshot } from '../../delta/log/table-log.ts'
 import { Database } from '../../duckdb/database.ts'
 import { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
+import { normalized } from '../../parser/normalized.ts'
 import { inferParameterTypes } from '../../parser/parameter-types.ts'
 import type { Query } from '../../parser/tree.ts'
 import type { FixedVersions } from '../../sources/fixed-versions.ts'
@@ -20,7 +21,7 @@ import { queryOf, textRows, type Table } from '../table.ts'
 export interface ResultShape {
   /** Unlike in `Table.columns`, equal names stay equal. */
   columns: TypedColumn[]
-  /** The syntax tree of the client's own text, if DuckDB can parse that. */
+  /** The syntax tree of the client's own text, with the locations of its calls, if DuckDB can parse that. */
   written: Query | undefined
 }
 
@@ -97,7 +98,10 @@ async function shapeOf({ columns, tree, binder }: BoundQuery, text: string): Pro
     if (toWire(error).code !== 'SQL_INVALID') throw error
     return undefined
   })
-  return { columns: columns.map(({ type }, at) => ({ name: named[at]!.name, type })), written }
+  return {
+    columns: columns.map(({ type }, at) => ({ name: named[at]!.name, type })),
+    written: written && normalized(written),
+  }
 }
 
 /** The types of the query's `untypedParameter`s, by number. */

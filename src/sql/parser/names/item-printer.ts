@@ -49,6 +49,12 @@ export function isSpecialSyntax(call: FunctionCall, written: WrittenText): boole
   return SYNTAX_FUNCTIONS.test(call.function_name) && folded(token!.value) !== call.function_name
 }
 
+/** The parser turns `first` and `last` into `first_value` and `last_value`. */
+export function windowName(call: WindowCall, written: WrittenText): string {
+  const word = folded(written.tokenOf(call)?.value ?? '')
+  return word === 'first' || word === 'last' ? word : call.function_name
+}
+
 /** Prints an expression as DuckDB 1.5 did, from the tree of a later parser. */
 export class ItemPrinter implements ExpressionPrinter {
   readonly #written: WrittenText
@@ -241,8 +247,7 @@ export class ItemPrinter implements ExpressionPrinter {
   }
 
   #window(call: WindowCall): string {
-    const token = this.#written.tokenOf(call)
-    const name = ['first', 'last'].find(each => each === folded(token?.value ?? '')) ?? call.function_name
+    const name = windowName(call, this.#written)
     const operands = [...call.children, call.offset_expr, call.default_expr].filter(each => each !== null)
     const over = [
       call.partitions.length === 0 ? '' : ` PARTITION BY ${listText(call.partitions, this)}`,
