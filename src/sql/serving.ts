@@ -21,6 +21,8 @@ export {
 export type { SourceColumn } from './delta/log/source-types.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
+export { isSpecialSyntax, windowName } from './parser/names/item-printer.ts'
+export { WrittenText } from './parser/names/written-text.ts'
 export { untypedParameter } from './parser/parameter-types.ts'
 export { edited, errorPosition, withoutLine, type EditedText } from './parser/source-text.ts'
 export { isWord, tokensOf } from './parser/tokens.ts'

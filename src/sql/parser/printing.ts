@@ -27,7 +27,12 @@ export function printing(query: Query): string {
 }
 
 function printingWhole(node: Query): string {
-  return `json_deserialize_sql(${literal(JSON.stringify({ error: false, statements: [{ node }] }))})`
+  return `json_deserialize_sql(${literal(serialized(node))})`
+}
+
+/** A tree as DuckDB's JSON for a statement. */
+export function serialized(node: Query): string {
+  return JSON.stringify({ error: false, statements: [{ node }] })
 }
 
 function levelsOf(value: unknown): number {
