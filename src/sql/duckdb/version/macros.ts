@@ -13,7 +13,11 @@ const MICROSECONDS =
   `CASE typeof(x) WHEN 'TIMESTAMP WITH TIME ZONE' THEN epoch_us(x::TIMESTAMPTZ) ` +
   `WHEN 'TIMESTAMP_NS' THEN epoch_ns(x::TIMESTAMP_NS) // 1000 ELSE epoch_us(x::TIMESTAMP) END`
 
-const PLAIN_TIME = ['S', 'MS', 'NS'].reduce((x, unit) => replaced(x, `TIMESTAMP_${unit}`, 'TIMESTAMP'), 'x')
+/** DuckDB cannot choose an overload for a NULL without a type. */
+const PLAIN_TIME = ['S', 'MS', 'NS'].reduce(
+  (x, unit) => replaced(x, `TIMESTAMP_${unit}`, 'TIMESTAMP'),
+  'replace_type(x, NULL, NULL::TIMETZ)',
+)
 
 const MACROS = [
   // It would round 23:59:59.9995 into the next day, and fail for TIMESTAMP_NS and TIMESTAMP_MS.

@@ -126,6 +126,42 @@ describe('nanoseconds', () => {
     ])
   })
 
+  test.each([true, false])(
+    'in the file of a Delta table are cut, with isAdjustedToUTC %s',
+    async isAdjusted => {
+      const file = parquet(isAdjusted)
+      const fields = [{ name: 'v', type: 'timestamp', nullable: true, metadata: {} }]
+      const schemaString = JSON.stringify({ type: 'struct', fields })
+      const actions = [
+        { protocol: { minReaderVersion: 1, minWriterVersion: 2 } },
+        {
+          metaData: {
+            id: 't',
+            format: { provider: 'parquet' },
+            schemaString,
+            partitionColumns: [],
+            configuration: {},
+          },
+        },
+        {
+          add: {
+            path: 'a.parquet',
+            partitionValues: {},
+            size: file.length,
+            modificationTime: 0,
+            dataChange: true,
+          },
+        },
+      ]
+      const log = actions.map(action => `${JSON.stringify(action)}\n`).join('')
+      const files = { '/t/a.parquet': file, [`/t/_delta_log/${'0'.repeat(20)}.json`]: log }
+      expect(await read(files, `'/t'`)).toEqual([
+        expect.stringContaining(LAST_MICROSECOND),
+        expect.stringContaining('1969-12-31 23:59:59.999999'),
+      ])
+    },
+  )
+
   test('stay in their day in the functions of a DataFrame', async () => {
     await using mesh = meshOf({ '/t': parquet(false) })
     const rows = await mesh.read
