@@ -4,8 +4,9 @@ import { below, pick, type Random } from '../../src/base/random.ts'
 /** Input generators for the fuzz targets. The seed determines all output. */
 
 /** Samples one value from a fast-check arbitrary. */
-export function drawn<T>(random: Random, arbitrary: fc.Arbitrary<T>): T {
-  return fc.sample(arbitrary, { seed: below(random, 2 ** 31), numRuns: 1 })[0]!
+export async function drawn<T>(random: Random, arbitrary: fc.Arbitrary<T>): Promise<T> {
+  const [value] = await fc.sample(arbitrary, { seed: below(random, 2 ** 31), numRuns: 1 })
+  return value!
 }
 
 export function textOf(random: Random, units: readonly string[], lengthMax: number): string {

@@ -28,8 +28,8 @@ const ROWS = fc.oneof(
 /** The row codec of object files, shuffles and results: corrupt bytes either decode or fail with BAD_MESSAGE. */
 export const rowCodec: FuzzTarget = {
   name: 'rows',
-  play(random) {
-    const encoded = encodeRows(drawn(random, ROWS))
+  async play(random) {
+    const encoded = encodeRows(await drawn(random, ROWS))
     try {
       decodeRows(damaged(random, encoded))
     } catch (error) {
@@ -41,8 +41,8 @@ export const rowCodec: FuzzTarget = {
 /** JSON lines survive a round trip, and a corrupt line either parses or fails with a JsonLineError. */
 export const jsonLines: FuzzTarget = {
   name: 'json-lines',
-  play(random) {
-    const value = drawn(random, JSON_VALUE)
+  async play(random) {
+    const value = await drawn(random, JSON_VALUE)
     const text = jsonText(value, 'fuzz')
     assert.deepEqual(parseJsonLine(text), value)
     try {

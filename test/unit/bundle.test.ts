@@ -56,6 +56,6 @@ test('the bundle decodes every string of a message without an addon', async () =
     expect(unpack(message)).toEqual(value)
     expect(() => unpack(message.subarray(0, -1))).toThrow(/end of|outside the bounds/)
   }
-  fc.assert(fc.property(fc.tuple(fc.array(row), text), check))
+  await fc.assert(fc.property(fc.tuple(fc.array(row), text), check))
   check(Array.from({ length: 2_000 }, (_, index) => ({ path: `/table/part-${index}`, index })))
 })

@@ -1,4 +1,7 @@
+import assert from 'node:assert/strict'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { drawn } from '../fuzz/fuzz-input.ts'
 import { FUZZ_TARGETS, playRound } from '../fuzz/play.ts'
 import { runs } from '../support/seeds.ts'
 
@@ -15,3 +18,11 @@ test.each(FUZZ_TARGETS.map(target => [target.name, target] as const))(
     }
   },
 )
+
+test('a false property of a drawn value fails its round', async () => {
+  const failure = await playRound(
+    { name: 'false', play: async random => assert.equal(await drawn(random, fc.constant(7)), 8) },
+    1,
+  )
+  expect(failure).toMatchObject({ actual: 7, expected: 8 })
+})

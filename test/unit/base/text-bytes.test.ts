@@ -28,7 +28,7 @@ describe('decompressStream', () => {
       level: fc.constantFrom(1, 19),
     })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(part, { minLength: 1, maxLength: 5 }),
         fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
         async (parts, sizes) => {

@@ -341,8 +341,8 @@ function naive<State>(model: Model<State>, history: readonly Operation[]): boole
 
 const seeds = fc.integer({ min: 0, max: 2 ** 31 - 1 })
 
-test('a history simulated from an atomic register is always linearizable', () => {
-  fc.assert(
+test('a history simulated from an atomic register is always linearizable', async () => {
+  await fc.assert(
     fc.property(seeds, fc.integer({ min: 1, max: 6 }), (seed, processes) => {
       const plan = { processes, operations: 60, keys: 2, unknown: 0.1 }
       const { history } = simulated(seededRandom(seed), plan)
@@ -352,7 +352,7 @@ test('a history simulated from an atomic register is always linearizable', () =>
   )
 })
 
-test('the checker agrees with a brute-force search on small random register histories', () => {
+test('the checker agrees with a brute-force search on small random register histories', async () => {
   const outcomes = { linearizable: 0, violated: 0 }
   const anything = fc.array(
     fc.record({
@@ -366,7 +366,7 @@ test('the checker agrees with a brute-force search on small random register hist
     }),
     { minLength: 1, maxLength: 6 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(anything, shapes => {
       const history = shapes.map(({ kind, value, other, ok, call, lasts, isUnknown }) =>
         at(`${call}-${isUnknown ? '?' : call + lasts}`, {
@@ -385,7 +385,7 @@ test('the checker agrees with a brute-force search on small random register hist
   expect(Math.min(outcomes.linearizable, outcomes.violated)).toBeGreaterThan(300)
 })
 
-test('the checker agrees with a brute-force search on small histories with renames and listings', () => {
+test('the checker agrees with a brute-force search on small histories with renames and listings', async () => {
   const outcomes = { linearizable: 0, violated: 0 }
   const paths = fc.constantFrom('/d/a', '/d/b')
   const anything = fc.array(
@@ -402,7 +402,7 @@ test('the checker agrees with a brute-force search on small histories with renam
     }),
     { minLength: 1, maxLength: 6 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(anything, shapes => {
       // A rename links both files, so the history is one part and a listing is atomic, as `naive` assumes.
       const joined = at('0-?', { op: 'rename', key: '/d/a', input: '/d/a' })

@@ -43,8 +43,8 @@ const { data } = fc.letrec<{ data: unknown }>(tie => ({
   ),
 }))
 
-test('arbitrary plain data is deeply equal after a round trip', () => {
-  fc.assert(
+test('arbitrary plain data is deeply equal after a round trip', async () => {
+  await fc.assert(
     fc.property(data, value => {
       const copy = roundTrip(value)
       if (!isDeepStrictEqual(copy, value)) expect(copy).toStrictEqual(value)
@@ -54,8 +54,8 @@ test('arbitrary plain data is deeply equal after a round trip', () => {
   )
 })
 
-test('capturing the same function twice gives the same bytes', () => {
-  fc.assert(
+test('capturing the same function twice gives the same bytes', async () => {
+  await fc.assert(
     fc.property(data, value => {
       const fn = (): unknown => value
       expect(encodeClosure(capture(fn))).toEqual(encodeClosure(capture(fn)))
@@ -182,8 +182,8 @@ test('a closure with a corrupt byte either deserializes or is rejected with BAD_
   expect(refused).toBeGreaterThan(sample.length)
 })
 
-test('random bytes are rejected with BAD_MESSAGE', () => {
-  fc.assert(
+test('random bytes are rejected with BAD_MESSAGE', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), bytes => {
       expect(outcome(bytes)).toBe('BAD_MESSAGE')
       expect(outcome(Uint8Array.from([1, ...bytes]))).toBe('BAD_MESSAGE')

@@ -43,14 +43,14 @@ const REPLACED = [
 
 test.each(REPLACED.map(fn => [String(fn), fn]))(
   'the optimized form of %s gives the same results and errors as the original',
-  (text, fn) => {
+  async (text, fn) => {
     const quick = asStep(fn)
     expect(String(quick)).not.toBe(text)
     expect(String(quick)).toHaveLength(text.length)
-    const property = fc.property(element, bound, bound, (...args) => {
+    const property = fc.property(fc.tuple(element, bound, bound), args => {
       expect(outcome(quick, args)).toEqual(outcome(fn, args))
     })
-    fc.assert(property, { seed: 18, numRuns: runs(500, 20_000) })
+    await fc.assert(property, { seed: 18, numRuns: runs(500, 20_000) })
   },
 )
 

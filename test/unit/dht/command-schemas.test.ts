@@ -104,13 +104,13 @@ describe('command schema', () => {
     }
   })
 
-  it('accepts no mutated command that makes a state machine throw', () => {
+  it('accepts no mutated command that makes a state machine throw', async () => {
     const junk = fc.oneof(
       fc.anything(),
       fc.constantFrom('/a', '/', fileId, blockId, [], {}, -1, 0, 1, Number.NaN, 1e300),
     )
     const cases = fc.tuple(fc.constantFrom(...commands), fc.nat(9), junk, fc.boolean())
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([command, at, value, inside]) => {
         // One field is replaced, of the command itself or of its first block or batch.
         const copy = structuredClone(command) as unknown as Record<string, unknown>

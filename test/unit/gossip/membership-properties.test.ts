@@ -73,8 +73,8 @@ const event: fc.Arbitrary<MembershipEvent> = fc.oneof(
 )
 
 describe('membership under arbitrary events', () => {
-  it('keeps its invariants, never lowers a version, stays alive itself, and sends only valid messages', () => {
-    fc.assert(
+  it('keeps its invariants, never lowers a version, stays alive itself, and sends only valid messages', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(event, fc.integer({ min: 0, max: 3_000 })), { maxLength: 60 }), steps => {
         let nowMs = 1_000
         const machine = machineAt(nowMs)
@@ -98,11 +98,11 @@ describe('membership under arbitrary events', () => {
     )
   })
 
-  it('two machines that get the same updates in different orders converge', () => {
+  it('two machines that get the same updates in different orders converge', async () => {
     const told = fc
       .array(update, { maxLength: 12 })
       .map(all => all.map(each => ({ ...each, info: info(each.peerId) })))
-    fc.assert(
+    await fc.assert(
       fc.property(told, told, (first, second) => {
         const versions = (order: MemberUpdate[]): string[] => {
           const machine = machineAt(0)

@@ -56,10 +56,10 @@ class Deployment {
   }
 }
 
-test('peers that start, stop and lose their disks in any order form exactly one mesh', () => {
+test('peers that start, stop and lose their disks in any order form exactly one mesh', async () => {
   const action = fc.oneof({ arbitrary: fc.constant('advance'), weight: 8 }, fc.constantFrom('stop', 'wipe'))
   const steps = fc.array(fc.tuple(action, fc.constantFrom(...PEERS)), { minLength: 200 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, all => {
       const deployment = new Deployment()
       for (const [method, peer] of all) {

@@ -6,12 +6,12 @@ import { DataRowWriter } from '../../../src/postgres/values/data-rows.ts'
 import { dateText, daysOf, timestampMicros, timestampText } from '../../../src/postgres/values/times.ts'
 import { dataRow } from '../../../src/postgres/wire/server-messages.ts'
 
-test('CSV becomes the same rows wherever its chunks end', () => {
+test('CSV becomes the same rows wherever its chunks end', async () => {
   const cell = fc.option(fc.string({ unit: fc.constantFrom('a', '"', ',', '\n', '😀') }))
   const csvOf = text =>
     text === null ? '' : /^$|[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
   const doubled = text => Buffer.from(text + text)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(cell, cell)), fc.integer({ min: 1, max: 40 }), (rows, size) => {
       const csv = Buffer.from(rows.map(row => `${row.map(csvOf).join()}\n`).join(''))
       const writer = new DataRowWriter([
@@ -29,8 +29,8 @@ test('CSV becomes the same rows wherever its chunks end', () => {
   )
 })
 
-test('every binary date and timestamp survives its text', () => {
-  fc.assert(
+test('every binary date and timestamp survives its text', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: -2e9, max: 2 ** 31 - 1 }),
       fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),

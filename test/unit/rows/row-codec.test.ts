@@ -120,8 +120,8 @@ function relived(value: unknown, random: Random): unknown {
 }
 
 describe('row codec', () => {
-  it('round-trips every kind of value in every shape of row', () => {
-    fc.assert(
+  it('round-trips every kind of value in every shape of row', async () => {
+    await fc.assert(
       fc.property(shaped, rows => {
         const bytes = encodeRows(rows)
         deepStrictEqual(decodeRows(bytes), rows)
@@ -132,8 +132,8 @@ describe('row codec', () => {
     )
   })
 
-  it('encodes equal rows to equal bytes, regardless of their in-memory representation', () => {
-    fc.assert(
+  it('encodes equal rows to equal bytes, regardless of their in-memory representation', async () => {
+    await fc.assert(
       fc.property(fc.oneof(shaped, shaped.map(withShared)), fc.integer(), (rows, seed) => {
         const bytes = encodeRows(rows)
         const again = encodeRows(relived(rows, seededRandom(seed)) as unknown[])
@@ -232,8 +232,8 @@ describe('row codec', () => {
     expect(back).toBe('bottom')
   })
 
-  it('decodes concatenated batches at any offset of a larger buffer', () => {
-    fc.assert(
+  it('decodes concatenated batches at any offset of a larger buffer', async () => {
+    await fc.assert(
       fc.property(shaped, shaped, fc.integer({ min: 0, max: 9 }), (left, right, offset) => {
         const a = encodeRows(left)
         const b = encodeRows(right)
@@ -327,8 +327,8 @@ describe('row codec', () => {
     }
   })
 
-  it('splits pairs into their columns, whatever shape the batch has', () => {
-    fc.assert(
+  it('splits pairs into their columns, whatever shape the batch has', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(tree, tree), { maxLength: 30 }), pairs => {
         const encoder = new PairEncoder()
         for (const [key, value] of pairs) encoder.append(key, value)
@@ -349,12 +349,12 @@ describe('row codec', () => {
     )
   })
 
-  it('decodes corrupt bytes or rejects them with BAD_MESSAGE, but never throws another error', () => {
+  it('decodes corrupt bytes or rejects them with BAD_MESSAGE, but never throws another error', async () => {
     const flips = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), {
       minLength: 1,
       maxLength: 4,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(shaped, flips, fc.nat(), (rows, changes, cut) => {
         const bytes = encodeRows(rows).slice()
         if (bytes.length === 0) return
@@ -389,10 +389,10 @@ describe('row codec', () => {
   })
 })
 
-it('many objects of one shape round-trip with any property names', () => {
+it('many objects of one shape round-trip with any property names', async () => {
   const names = fc.uniqueArray(fc.oneof(name, fc.constantFrom('"', '\\', '\n', '\ud800')), { maxLength: 5 })
   const column = fc.oneof(fc.array(leaf, { minLength: 1 }), fc.array(fc.boolean(), { minLength: 1 }))
-  fc.assert(
+  await fc.assert(
     fc.property(names, column, fc.nat(100), (keys, values, count) => {
       const rows = Array.from({ length: count }, (_, i) =>
         Object.fromEntries(keys.map((key, j) => [key, values[(i + j) % values.length]])),

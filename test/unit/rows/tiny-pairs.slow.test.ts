@@ -60,8 +60,8 @@ function pairsOf(batches: Iterable<PairColumns>): Pair[] | 'malformed' {
   }
 }
 
-test('encoding small buckets in one pass gives the same bytes as one encoder per bucket', () => {
-  fc.assert(
+test('encoding small buckets in one pass gives the same bytes as one encoder per bucket', async () => {
+  await fc.assert(
     fc.property(bucketsOf(32), buckets => {
       const { bytes, offsets } = inOnePass(buckets)!
       const found = buckets.map((_, r) => Buffer.from(bytes.subarray(offsets[r], offsets[r + 1])))
@@ -79,9 +79,9 @@ test('one-pass encoding returns undefined for many or large pairs in a bucket, o
   expect(inOnePass([[[1, 1]], [[2, 2]]], 64)).toBeUndefined()
 })
 
-test('joined decoding gives the same pairs and errors as decoding each batch', () => {
+test('joined decoding gives the same pairs and errors as decoding each batch', async () => {
   const damage = fc.option(fc.tuple(fc.nat(), fc.nat(255), fc.boolean()), { freq: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(bucketsOf(2), bucketsOf(40)), damage, fc.nat(8), (buckets, change, shift) => {
       let bytes = Buffer.concat([Buffer.alloc(shift), ...buckets.map(encoded)]).subarray(shift)
       if (change !== null && bytes.length > 0) {

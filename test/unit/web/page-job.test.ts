@@ -90,7 +90,7 @@ test.each([1, 4, 8])('a peer with %i workers runs that many of its assigned task
   expect(runningAt(replayOf(script.events(), workers, 500), 500)).toHaveLength(workers)
 })
 
-test('timeline bars of one worker never overlap, and no finished or failed attempt is omitted', () => {
+test('timeline bars of one worker never overlap, and no finished or failed attempt is omitted', async () => {
   const attempt = fc.tuple(
     fc.nat(300),
     fc.nat(60),
@@ -123,7 +123,7 @@ test('timeline bars of one worker never overlap, and no finished or failed attem
         attempts.filter(each => each[3] === kind).length,
       )
   })
-  fc.assert(property, { seed: 16, numRuns: runs(60, 2_000) })
+  await fc.assert(property, { seed: 16, numRuns: runs(60, 2_000) })
 })
 
 test('the plan of a loop that joins its state with itself has one box for each stage', async () => {

@@ -106,7 +106,7 @@ describe('the time of a query', () => {
     ])
   })
 
-  test('adds up to its elapsed time, whatever the clocks and profiles say', () => {
+  test('adds up to its elapsed time, whatever the clocks and profiles say', async () => {
     const ms = fc.nat(1_000)
     const step = fc.record({
       from: ms,
@@ -117,7 +117,7 @@ describe('the time of a query', () => {
       udf: ms,
       fetchMs: ms,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), ms, (steps, endMs) => {
         const jobs = steps.map(({ from, length }, at) => job(at, from, from + length))
         const times = steps.map(({ taskFrom, taskLength, scan, udf, fetchMs }, at): [string, JobTimes] => [

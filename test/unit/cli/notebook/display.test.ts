@@ -109,7 +109,7 @@ describe('plot', () => {
     ).toEqual(['0', '100', '200'])
   })
 
-  test('keeps all points between the axes', () => {
+  test('keeps all points between the axes', async () => {
     const number = fc.float({ noNaN: true, noDefaultInfinity: true })
     const date = fc.date({ min: new Date(0), max: new Date(4e12), noInvalidDate: true })
     const rows = fc.oneof(
@@ -119,7 +119,7 @@ describe('plot', () => {
       const places = svg(given, { mark: 'point', width: 100, height: 100 }).match(/(?<= c[xy]=")[^"]+/g)
       expect(places.filter(place => place >= 0 && place <= 100)).toHaveLength(2 * given.length)
     })
-    fc.assert(property, { seed: 1 })
+    await fc.assert(property, { seed: 1 })
   })
 
   test.each([

@@ -32,14 +32,14 @@ test('encoded greetings, commands and messages match the ZMTP specification', ()
   expect(encodeMessage(['hi', 'x'.repeat(256), ''].map(bytes))).toEqual(bytes(MESSAGE))
 })
 
-test('incoming frames are parsed the same wherever the bytes are split', () => {
+test('incoming frames are parsed the same wherever the bytes are split', async () => {
   const all = GREETING + READY + MESSAGE + MESSAGE
   const frames = ['hi', 'x'.repeat(256), '']
   const property = fc.property(fc.array(fc.nat(all.length)), places => {
     const cuts = [0, ...places.toSorted((a, b) => a - b)]
     expect(read(...cuts.map((cut, i) => all.slice(cut, cuts[i + 1])))).toEqual(['READY me', frames, frames])
   })
-  fc.assert(property, { seed: 1, examples: [[Array.from(all, (_, i) => i)]] })
+  await fc.assert(property, { seed: 1, examples: [[Array.from(all, (_, i) => i)]] })
 })
 
 test.each([

@@ -42,7 +42,7 @@ describe('file service: round trips', () => {
     const { namespace } = await start(THREE)
     let files = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uint8Array({ maxLength: 2_000 }),
         fc.integer({ min: 1, max: 700 }),
         fc.integer({ min: 1, max: 900 }),
@@ -102,7 +102,7 @@ describe('file service: round trips', () => {
     const client = mesh.client('ada')
     await client.put('/r', chunked(bytes, 700), { partitionBytes: 256, format: 'binary' })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: -3_500, max: 3_500 }),
         fc.integer({ min: 0, max: 3_500 }),
         async (from, end) => {
@@ -125,7 +125,7 @@ describe('file service: round trips', () => {
     const client = mesh.client('ada')
     let files = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.constantFrom('', 'a', 'word', 'x'.repeat(90_000)), { maxLength: 12 }),
         fc.boolean(),
         fc.integer({ min: 0, max: 14 }),
@@ -510,7 +510,7 @@ describe('file service: any two peers killed at any moment', () => {
   it('a put commits fully or not at all, and is readable while each block has a live holder', async () => {
     const bytes = patterned(200_000)
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(fc.constantFrom(...FIVE.slice(1)), { maxLength: 2 }),
         fc.array(fc.integer({ min: 0, max: bytes.length }), { minLength: 2, maxLength: 2 }),
         fc.integer({ min: 20_000, max: 300_000 }),

@@ -413,8 +413,8 @@ function sorted(tree: Tree): [string, 'dir' | ModelFile][] {
   return [...tree].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-it('the namespace matches a naive model under snapshots, trash, quotas, appends and restarts', () => {
-  fc.assert(
+it('the namespace matches a naive model under snapshots, trash, quotas, appends and restarts', async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 10, maxLength: 60 }), operations => {
       const run = new Run()
       for (const each of operations) {

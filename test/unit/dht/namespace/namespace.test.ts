@@ -582,8 +582,8 @@ describe('namespace: against a naive model', () => {
     fc.record({ type: fc.constant('restart' as const) }),
   )
 
-  it('matches the model under random operations, including restores from a snapshot', () => {
-    fc.assert(
+  it('matches the model under random operations, including restores from a snapshot', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), operations => {
         const log = new Log()
         // The same log on a peer that never restarts must give the same state, byte for byte.

@@ -39,7 +39,7 @@ describe('the sorted name cache', () => {
     expect(directory.entries.scans).toBe(2)
   })
 
-  it('returns the right page for any cursor while entries are added and removed', () => {
+  it('returns the right page for any cursor while entries are added and removed', async () => {
     const change = fc.record({
       add: fc.boolean(),
       name: fc.integer({ min: 0, max: 3_000 }).map(at => `f${at}`),
@@ -49,7 +49,7 @@ describe('the sorted name cache', () => {
       ),
       limit: fc.integer({ min: 0, max: 40 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 990, max: 1_030 }),
         fc.array(change, { maxLength: 60 }),

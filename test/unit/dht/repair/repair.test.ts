@@ -428,8 +428,8 @@ describe('repair', () => {
     expect(owned('peer1')).toBeLessThan(owned('peer2') / 2)
   })
 
-  it('converges after random deaths, returns, joins and leader changes', () => {
-    fc.assert(
+  it('converges after random deaths, returns, joins and leader changes', async () => {
+    await fc.assert(
       fc.property(fc.integer(), seed => {
         const random = seededRandom(seed)
         const mesh = new RepairMesh({ copiesMax: 4, copiesPerPeerMax: 2, effectTimeoutMs: 5_000 })

@@ -214,12 +214,12 @@ describe('placement', () => {
     expect(counts.get(asPeerId('peer2'))! / counts.get(asPeerId('peer3'))!).toBeCloseTo(2, 1)
   })
 
-  it('spreads the owners of a slot over as many zones and hosts as possible in any topology', () => {
+  it('spreads the owners of a slot over as many zones and hosts as possible in any topology', async () => {
     const topology = fc.array(
       fc.record({ host: fc.nat(4), zone: fc.nat(2), weight: fc.constantFrom(1, 1, 1, 2) }),
       { minLength: 1, maxLength: 12 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(topology, topology, (first, second) => {
         let table: PeerId[][] = Array.from({ length: 128 }, () => [])
         for (const shape of [first, second]) {
@@ -255,7 +255,7 @@ describe('placement', () => {
     [runs(300, 1_000), 4 * SLOTS, runs(1, 2)],
   ])(
     'moves at most 1.3 times the minimum when one of %i peers joins, leaves or changes weight',
-    (count, slotCount, numRuns) => {
+    async (count, slotCount, numRuns) => {
       const shape = fc.record({
         perHost: fc.constantFrom(1, 1, 2, 4),
         zones: fc.constantFrom(1, 1, 3),
@@ -269,7 +269,7 @@ describe('placement', () => {
           { minLength: 1, maxLength: 4 },
         ),
       })
-      fc.assert(
+      await fc.assert(
         fc.property(shape, ({ perHost, zones, weights, changes }) => {
           const make = (id: number): RingPeer =>
             peer(id, `host${Math.floor(id / perHost)}`, {

@@ -97,7 +97,7 @@ describe('slot table', () => {
     expect(pack(table.snapshot()).length).toBeLessThan(64 * 1024)
   })
 
-  it('under random commands, epochs and owner counts never decrease, and snapshots round-trip', () => {
+  it('under random commands, epochs and owner counts never decrease, and snapshots round-trip', async () => {
     const change = fc.record({
       slot: fc.nat(SLOTS - 1),
       ahead: fc.constantFrom(0, 0, 0, 0, 1, -1),
@@ -111,7 +111,7 @@ describe('slot table', () => {
       'slot-move-cancel',
     )
     const command = fc.record({ type, changes: fc.array(change, { minLength: 1, maxLength: 3 }) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), commands => {
         let table = new SlotTable(SLOTS)
         for (const { type, changes } of commands) {

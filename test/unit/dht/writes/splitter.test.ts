@@ -42,8 +42,8 @@ const sizes = fc.record({ partitionBytes: fc.integer({ min: 1, max: 40 }), extra
 const format = fc.constantFrom('lines' as const, 'csv' as const, 'binary' as const)
 
 describe('splitter', () => {
-  it('preserves every byte in non-empty partitions, however the input is chunked', () => {
-    fc.assert(
+  it('preserves every byte in non-empty partitions, however the input is chunked', async () => {
+    await fc.assert(
       fc.property(input, chunking, sizes, format, (data, chunks, { partitionBytes, extra }, format) => {
         const options = { format, partitionBytes, blockBytesMax: partitionBytes + extra }
         const parts = split(data, options, chunks)
@@ -54,8 +54,8 @@ describe('splitter', () => {
     )
   })
 
-  it('ends each partition but the last at the first line end at or beyond its target', () => {
-    fc.assert(
+  it('ends each partition but the last at the first line end at or beyond its target', async () => {
+    await fc.assert(
       fc.property(input, chunking, fc.integer({ min: 1, max: 40 }), (data, chunks, partitionBytes) => {
         for (const { text } of split(data, { format: 'lines', partitionBytes }, chunks).slice(0, -1)) {
           expect(text.endsWith('\n')).toBe(true)
@@ -66,10 +66,10 @@ describe('splitter', () => {
     )
   })
 
-  it('ends a CSV partition at the first record boundary at or beyond its target size', () => {
+  it('ends a CSV partition at the first record boundary at or beyond its target size', async () => {
     const value = fc.constantFrom('a', '5" pipe', '"x\ny"', '"a ""b"""', '""')
     const record = fc.array(value, { minLength: 1, maxLength: 3 }).map(values => `${values.join(',')}\n`)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(record, { maxLength: 12 }),
         chunking,

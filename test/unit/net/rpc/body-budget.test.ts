@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import { BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../../../../src/net/config.ts'
 
-test('body budget: any order of admissions and releases stays inside both limits and leaks nothing', () => {
-  fc.assert(
+test('body budget: any order of admissions and releases stays inside both limits and leaks nothing', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { maxLength: 120 }), steps => {
       const limits = { bodiesMax: 8, bytesMax: 4 * BODY_WINDOW_BYTES }
       const budget = new BodyBudget(limits)

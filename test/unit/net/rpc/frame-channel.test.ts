@@ -149,7 +149,7 @@ function expectNothingLeft(...ends: End[]): void {
 describe('frame channel', () => {
   test('bodies are echoed intact for any chunking of the source and the port', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 0, max: 600_000 }),
         fc.integer({ min: 200, max: 300_000 }),
         fc.integer({ min: 50, max: 300_000 }),
@@ -633,7 +633,7 @@ describe('frame channel', () => {
 
   test('arbitrary frames after the hello neither throw nor leak resources', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(
           fc.record({
             kind: fc.integer({ min: 1, max: 12 }),

@@ -67,8 +67,8 @@ function cut(whole: Uint8Array, sizes: number[]): Uint8Array[] {
 }
 
 describe('frame codec', () => {
-  test('the parser yields the same frames for any chunking of the input', () => {
-    fc.assert(
+  test('the parser yields the same frames for any chunking of the input', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 12 }),
         fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 8 }),
@@ -90,8 +90,8 @@ describe('frame codec', () => {
     )
   })
 
-  test('parsing garbage throws only BAD_MESSAGE or TOO_LARGE', () => {
-    fc.assert(
+  test('parsing garbage throws only BAD_MESSAGE or TOO_LARGE', async () => {
+    await fc.assert(
       fc.property(fc.array(bytes(0, 60), { maxLength: 6 }), chunks => {
         try {
           parse(chunks)
@@ -102,8 +102,8 @@ describe('frame codec', () => {
     )
   })
 
-  test('parsing frames with one corrupted byte throws only ShoalErrors', () => {
-    fc.assert(
+  test('parsing frames with one corrupted byte throws only ShoalErrors', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { minLength: 1, maxLength: 6 }),
         fc.nat(),
@@ -127,8 +127,8 @@ describe('frame codec', () => {
     expect(() => parse([header])).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }))
   })
 
-  test('requests and replies round-trip through encoding and decoding', () => {
-    fc.assert(
+  test('requests and replies round-trip through encoding and decoding', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ maxLength: 60 }),
         bytes(0, 200),
@@ -153,8 +153,8 @@ describe('frame codec', () => {
     )
   })
 
-  test('decoding a corrupt request or reply throws only BAD_MESSAGE', () => {
-    fc.assert(
+  test('decoding a corrupt request or reply throws only BAD_MESSAGE', async () => {
+    await fc.assert(
       fc.property(bytes(6, 80), payload => {
         for (const decode of [decodeRequest, decodeReply]) {
           try {

@@ -16,7 +16,7 @@ function reading() {
 test('readRecords delivers all bytes intact and in order, for any record sizes and timing', async () => {
   const size = fc.oneof({ arbitrary: fc.constant(FULL), weight: 20 }, fc.integer({ min: 1, max: 2 * FULL }))
   const turns = fc.array(fc.array(size, { maxLength: 50, size: 'max' }), { maxLength: 3 })
-  const property = fc.asyncProperty(turns, async all => {
+  const property = fc.property(turns, async all => {
     const { socket, pieces } = reading()
     let fill = 0
     for (const sizes of all) {

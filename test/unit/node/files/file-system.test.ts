@@ -73,7 +73,7 @@ describe('checksum', () => {
   it('depends only on the content, and equals its SHA-256', async () => {
     let files = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uint8Array({ maxLength: 300 }),
         fc.integer({ min: 1, max: 400 }),
         fc.constantFrom('lines', 'csv', 'binary'),

@@ -27,10 +27,10 @@ describe('nameMatcher', () => {
     for (const name of others) expect(fits(name), name).toBe(false)
   })
 
-  it('agrees with the equivalent regular expression', () => {
+  it('agrees with the equivalent regular expression', async () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', '.', '*', '?'), maxLength: 12 })
     const name = fc.string({ unit: fc.constantFrom('a', 'b', '.'), maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(text, name, (pattern, candidate) => {
         expect(nameMatcher(pattern)(candidate)).toBe(asExpression(pattern).test(candidate))
       }),

@@ -91,7 +91,7 @@ test('attached jobs are ignored', () => {
   expect(reconcileDetached(view({ jobs: [attached] }))).toEqual([])
 })
 
-test('in any state, no needed directory is removed, and each running job gets at most one effect', () => {
+test('in any state, no needed directory is removed, and each running job gets at most one effect', async () => {
   const job = fc
     .record({
       jobId: fc.constantFrom('a/1', 'b/1', 'c/1'),
@@ -105,7 +105,7 @@ test('in any state, no needed directory is removed, and each running job gets at
       return record(jobId, { status, detached, ...(isKept && { keptUntilMs: 2_000 }) })
     })
   const ids = fc.subarray(['a/1', 'b/1', 'c/1'])
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(job, { selector: each => each.jobId }),
       ids,

@@ -85,8 +85,8 @@ test('the ledger evicts the least recently used bundle, but not archives that ot
   expect(use('c')).toEqual({ bundles: ['b'], archives: ['b'] })
 })
 
-test('the ledger stays within its limits, and never evicts a bundle or archive in use', () => {
-  fc.assert(
+test('the ledger stays within its limits, and never evicts a bundle or archive in use', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.subarray(['a', 'bb', 'ccc', 'dddd']))), steps => {
       const ledger = new DiskLedger({ bytesMax: 7, bundlesMax: 3 })
       const held: string[][] = []

@@ -107,7 +107,7 @@ test.each([
   expect(timesAfter(from, cron, timeZone, 3).join(' ')).toBe(expected)
 })
 
-test('after downtime, the latest missed time is due, even across a DST change', () => {
+test('after downtime, the latest missed time is due, even across a DST change', async () => {
   const crons = fc.constantFrom(
     '30 2 * * *',
     '*/20 * * * *',
@@ -116,7 +116,7 @@ test('after downtime, the latest missed time is due, even across a DST change', 
     '0,30 2,14 * * *',
   )
   const nights = fc.constantFrom(Date.parse('2027-03-26'), Date.parse('2027-10-29'))
-  fc.assert(
+  await fc.assert(
     fc.property(crons, nights, fc.nat(4 * 86_400_000), (cron, fromMs, downMs) => {
       const timetable = { cron, timeZone: 'Europe/Berlin' }
       const times = [nextDueMs(timetable, fromMs)]

@@ -433,7 +433,7 @@ test('the next attempt waits until the jobs of the previous one are cancelled, a
   expect(run.attempts).toHaveLength(2)
 })
 
-test('each due time starts at most one run, even with late or duplicate proposals from old leaders', () => {
+test('each due time starts at most one run, even with late or duplicate proposals from old leaders', async () => {
   const kinds = fc.constantFrom(
     'time',
     'look',
@@ -445,7 +445,7 @@ test('each due time starts at most one run, even with late or duplicate proposal
     'restore',
     'replace',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(kinds, fc.nat(99)), { minLength: 30, maxLength: 80 }), steps => {
       const world = new World()
       const proposed = []

@@ -92,9 +92,9 @@ describe('declared classes', () => {
     expect(cycle).toBeInstanceOf(Vector)
   })
 
-  test('instances mixed with plain objects round-trip and re-encode to the same bytes', () => {
+  test('instances mixed with plain objects round-trip and re-encode to the same bytes', async () => {
     createLocal().registerClass(Vector)
-    assert(
+    await assert(
       property(integer({ min: 0, max: 300 }), count => {
         const rows = Array.from({ length: count }, (_, i) => (i % 3 === 0 ? { x: i } : new Vector(i)))
         const bytes = encodeRows(rows)

@@ -38,9 +38,9 @@ describe('many small files', () => {
   })
 })
 
-test('groupSmallParts keeps the order, the minimum group count and the group size limit', () => {
+test('groupSmallParts keeps the order, the minimum group count and the group size limit', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(2_000), fc.nat(10_000_000)), { maxLength: 400 })
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 200 }), (parts, least) => {
       const groups = groupSmallParts(parts, bytes => bytes, least)
       expect(groups.flat()).toEqual(parts)

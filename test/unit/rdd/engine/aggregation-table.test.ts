@@ -39,8 +39,8 @@ describe('aggregation table', () => {
     expect(made.keys).toEqual([1n])
   })
 
-  it('agrees with a Map on every sequence of primitive keys, in the order of first insertion', () => {
-    fc.assert(
+  it('agrees with a Map on every sequence of primitive keys, in the order of first insertion', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(primitive, fc.integer()), { maxLength: 400 }), entries => {
         const made = table()
         const model = new Map<unknown, number>()

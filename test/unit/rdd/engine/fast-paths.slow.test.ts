@@ -40,7 +40,7 @@ const anyKey = fc.oneof(
 )
 
 describe('the key index', () => {
-  test('returns the same indexes, keys and hashes as a map while integer keys move to the id array', () => {
+  test('returns the same indexes, keys and hashes as a map while integer keys move to the id array', async () => {
     const rising = fc.constantFrom(1, 7, 1_000).map(step => Array.from({ length: 3_000 }, (_, i) => i * step))
     const property = fc.property(many(anyKey, 1_500), rising, (some, ids) => {
       const table = new AggregationTable(new TaskMemory(1 << 30).reservation('test'), { freezes: false })
@@ -55,7 +55,7 @@ describe('the key index', () => {
       expect(table.keys).toEqual(model.entries().map(([key]) => key))
       expect(table.keyHashes().join()).toBe(table.keys.map(hashKey).join())
     })
-    fc.assert(property, seeded(10))
+    await fc.assert(property, seeded(10))
   })
 
   test('distinguishes strings whose hashes collide', async () => {
@@ -83,7 +83,7 @@ describe('pairs queued for batched lookup in a large table', () => {
   test('are merged in input order, also when mixed with pairs that are not queued', async () => {
     const merge = (a, b) => `${a}|${b}`
     const pair = fc.tuple(anyKey, fc.oneof(fc.integer(), fc.double(), fc.constantFrom('x', null)))
-    const property = fc.asyncProperty(many(pair, 2_000), async some => {
+    const property = fc.property(many(pair, 2_000), async some => {
       const pairs = [...filling, ...some, ...filling.slice(0, 700), ...some]
       const model = new KeyedMap()
       for (const [key, value] of pairs)
@@ -92,7 +92,7 @@ describe('pairs queued for batched lookup in a large table', () => {
         model.entries(),
       )
     })
-    await fc.assert(property, { ...seeded(3), unbiased: true, endOnFailure: true })
+    await fc.assert(property, { ...seeded(3), plugins: [fc.unbiased()], endOnFailure: true })
   })
 
   test('report the right line or element when the merge function throws', async () => {
@@ -137,7 +137,7 @@ describe('typed columns', () => {
   ]
   const column = many(fc.oneof(...kinds.map(kind => many(kind, 40))), 3).map(parts => parts.flat())
 
-  test('encode to the same bytes as plain arrays, wherever the value type changes', () => {
+  test('encode to the same bytes as plain arrays, wherever the value type changes', async () => {
     const property = fc.property(column, column, fc.integer({ min: 1, max: 60 }), (keys, values, rows) => {
       const encoder = new PairEncoder()
       for (let start = 0; start < keys.length; start += rows) {
@@ -149,15 +149,15 @@ describe('typed columns', () => {
         expect(decodeRows(bytes)).toEqual(lefts.map((key, i) => [key, rights[i]]))
       }
     })
-    fc.assert(property, seeded(100))
+    await fc.assert(property, seeded(100))
   })
 
-  test('round-trip vectors and lists', () => {
+  test('round-trip vectors and lists', async () => {
     const arrays = kinds.flatMap(kind => [many(kind, 5), fc.tuple(fc.double(), kind)])
     const property = fc.property(fc.oneof(...arrays.map(row => many<unknown>(row, 20))), rows => {
       expect(decodeRows(encodeRows(rows))).toEqual(rows)
     })
-    fc.assert(property, seeded(100))
+    await fc.assert(property, seeded(100))
   })
 })
 
@@ -167,7 +167,7 @@ describe('joins', () => {
   test.each([1 << 28, 200_000, 30_000])(
     'match a nested-loop join with a memory limit of %i bytes',
     async memoryLimitBytes => {
-      const property = fc.asyncProperty(side, side, async (leftKeys, rightKeys) => {
+      const property = fc.property(side, side, async (leftKeys, rightKeys) => {
         const mesh = createLocal({ memoryLimitBytes })
         const lefts = leftKeys.map((key, i) => [key, i / 2] as const).slice(0, 1_500)
         const rights = rightKeys.map((key, i) => [key, `${i}`.padEnd(100)] as const)
@@ -199,7 +199,7 @@ describe('joins', () => {
           [...ofLeft.values()].flat().filter(([key]) => !ofRight.has(key)),
         )
       })
-      await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+      await fc.assert(property, { ...seeded(2), plugins: [fc.unbiased()], endOnFailure: true })
     },
   )
 
@@ -290,7 +290,7 @@ describe('tokenisers', () => {
   test.each(recognised.map(cut => [String(cut), cut] as const))(
     'word counts with %s match calling the function directly',
     async (_, cut) => {
-      const property = fc.asyncProperty(many(line, 300), async some => {
+      const property = fc.property(many(line, 300), async some => {
         const lines = ['', 'a '.repeat(400), ...some, `a ${'b'.repeat(70_000)}`, ...some]
         const counts = (words: string[]) =>
           [...Map.groupBy(words, word => word)].map(([word, all]) => [word, all.length])
@@ -301,7 +301,7 @@ describe('tokenisers', () => {
         const stems = words.map((word): [string, number] => [stem(word), 1]).reduceByKey((a, b) => a + b)
         expect(await stems.collect()).toEqual(counts(lines.flatMap(cut).map(stem)))
       })
-      await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+      await fc.assert(property, { ...seeded(2), plugins: [fc.unbiased()], endOnFailure: true })
     },
   )
 
@@ -309,7 +309,7 @@ describe('tokenisers', () => {
     'word counts of a text file with %s match calling the function directly',
     async (_, cut) => {
       const ascii = textOf(['a', 'B', ' ', ',', 'aaaaa', '\r', '\x7f'], 12)
-      const property = fc.asyncProperty(
+      const property = fc.property(
         many(fc.oneof(ascii, ascii, line), 1_500),
         many(ascii, 300),
         async (some, clean) => {
@@ -332,7 +332,7 @@ describe('tokenisers', () => {
           )
         },
       )
-      await fc.assert(property, { ...seeded(1), unbiased: true, endOnFailure: true })
+      await fc.assert(property, { ...seeded(1), plugins: [fc.unbiased()], endOnFailure: true })
     },
   )
 
@@ -360,7 +360,7 @@ describe('tokenisers', () => {
 
 test('aggregate matches Array.reduce when the accumulated value alternates between number and string', async () => {
   const step = (value: unknown, x: number) => (x % 7 === 0 ? String(value) : Number(value) / -2 + x)
-  const property = fc.asyncProperty(many(fc.integer(), 2_500), async numbers => {
+  const property = fc.property(many(fc.integer(), 2_500), async numbers => {
     const folded = await createLocal()
       .parallelize(numbers, 1)
       .aggregate<unknown>(-0, step, (_, last) => last)
@@ -371,7 +371,7 @@ test('aggregate matches Array.reduce when the accumulated value alternates betwe
 
 describe('the stages of a loop', () => {
   test('share code only if their captured constants are equal', async () => {
-    const property = fc.asyncProperty(many(fc.integer({ min: 1, max: 3 }), 6), async factors => {
+    const property = fc.property(many(fc.integer({ min: 1, max: 3 }), 6), async factors => {
       let pairs = createLocal().parallelize<readonly [number, number]>([[0, 1]], 2)
       for (const factor of factors) {
         pairs = pairs

@@ -35,8 +35,8 @@ const pair = fc.oneof(
 )
 
 describe('keys', () => {
-  it('equal keys hash alike, and only equal keys compare as 0', () => {
-    fc.assert(
+  it('equal keys hash alike, and only equal keys compare as 0', async () => {
+    await fc.assert(
       fc.property(pair, ([left, right]) => {
         const equal = keyEquals(left, right)
         expect(keyEquals(right, left)).toBe(equal)
@@ -47,8 +47,8 @@ describe('keys', () => {
     )
   })
 
-  it('a key is equal and has the same hash after encoding and decoding', () => {
-    fc.assert(
+  it('a key is equal and has the same hash after encoding and decoding', async () => {
+    await fc.assert(
       fc.property(key, value => {
         const [copy] = decodeRows(encodeRows([value]))
         expect(keyEquals(value, copy)).toBe(true)
@@ -71,8 +71,8 @@ describe('keys', () => {
     expect(keyEquals({ x: 1, y: undefined }, { x: 1, z: undefined })).toBe(false)
   })
 
-  it('are totally ordered', () => {
-    fc.assert(
+  it('are totally ordered', async () => {
+    await fc.assert(
       fc.property(key, key, key, (a, b, c) => {
         const sign = (left: unknown, right: unknown): number => Math.sign(compareValues(left, right))
         expect(sign(a, b) + sign(b, a)).toBe(0)

@@ -55,7 +55,7 @@ const text = fc.string({ maxLength: 3 })
 describe('shuffle', () => {
   it('without combining, every pair arrives once, equal keys in one partition, in map order', async () => {
     await fc.assert(
-      fc.asyncProperty(slices(fc.integer()), fc.integer({ min: 1, max: 5 }), async (input, partitions) => {
+      fc.property(slices(fc.integer()), fc.integer({ min: 1, max: 5 }), async (input, partitions) => {
         const output = await shuffled(input, hash(partitions), () => ({ kind: 'none' }))
         expect(output.length).toBe(partitions)
         const groups = grouped(input.flat())
@@ -101,7 +101,7 @@ describe('shuffle', () => {
     ]
     for (const [name, combine, meaning] of kinds) {
       await fc.assert(
-        fc.asyncProperty(slices(text), fc.integer({ min: 1, max: 4 }), async (input, partitions) => {
+        fc.property(slices(text), fc.integer({ min: 1, max: 4 }), async (input, partitions) => {
           const output = await shuffled(input, hash(partitions), combine)
           const expected = grouped(input.flat()).map(([key, values]) => [key, meaning(values)])
           deepStrictEqual(byKey(output.flat()), byKey(expected), name)
@@ -113,7 +113,7 @@ describe('shuffle', () => {
 
   it('gives the same bytes on every run', async () => {
     await fc.assert(
-      fc.asyncProperty(slices(fc.double()), async input => {
+      fc.property(slices(fc.double()), async input => {
         const run = async (): Promise<unknown> => {
           const maker = new PlanMaker()
           const parent = maker.parallelize(input)
@@ -165,7 +165,7 @@ describe('shuffle', () => {
   it("range: a key's partition is the number of smaller bounds, for keys and bounds of any type", async () => {
     const sorted = fc.array(key, { maxLength: 5 }).map(keys => keys.toSorted(compareValues))
     await fc.assert(
-      fc.asyncProperty(slices(fc.constant(0)), sorted, async (input, bounds) => {
+      fc.property(slices(fc.constant(0)), sorted, async (input, bounds) => {
         const partitions = bounds.length + 1
         const by = (): PartitionerSpec => ({
           kind: 'range',
@@ -230,7 +230,7 @@ describe('shuffle', () => {
   it('cogroup: each key has one list of values per parent, empty if the parent lacks the key', async () => {
     const inputs = fc.array(slices(fc.integer()), { minLength: 1, maxLength: 3 })
     await fc.assert(
-      fc.asyncProperty(inputs, fc.integer({ min: 1, max: 3 }), async (parents, partitions) => {
+      fc.property(inputs, fc.integer({ min: 1, max: 3 }), async (parents, partitions) => {
         const maker = new PlanMaker()
         const by = { kind: 'hash', partitions } as const
         const sides = parents.map(input => {

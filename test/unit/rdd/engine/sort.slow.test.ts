@@ -40,16 +40,16 @@ const kinds: [string, fc.Arbitrary<unknown>][] = [
 
 describe('sort', () => {
   for (const [name, key] of kinds) {
-    it(`orders ${name} as a stable comparison sort does, both ways`, () => {
-      fc.assert(
+    it(`orders ${name} as a stable comparison sort does, both ways`, async () => {
+      await fc.assert(
         fc.property(fc.array(key, { maxLength: 60 }), fc.boolean(), (keys, ascending) => {
           expect([...sortOrder(keys, ascending)]).toEqual(naive(keys, ascending))
         }),
       )
     })
 
-    it(`orders enough ${name} for a radix sort as a stable comparison sort does`, () => {
-      fc.assert(
+    it(`orders enough ${name} for a radix sort as a stable comparison sort does`, async () => {
+      await fc.assert(
         fc.property(fc.array(key, { minLength: 1, maxLength: 200 }), fc.boolean(), (keys, ascending) => {
           const all = many(keys)
           expect([...sortOrder(all, ascending)]).toEqual(naive(all, ascending))

@@ -132,7 +132,7 @@ describe('when the data exceeds task memory', () => {
   it.each(kinds)('%s outputs the same bytes as with ample memory', async (name, value, combine) => {
     let records = 0
     await fc.assert(
-      fc.asyncProperty(inputs(value), limit, async (slices, limitBytes) => {
+      fc.property(inputs(value), limit, async (slices, limitBytes) => {
         records += await sameBytes(
           maker => shuffle(maker, maker.parallelize(slices), combine(maker)),
           limitBytes,
@@ -146,7 +146,7 @@ describe('when the data exceeds task memory', () => {
   it('cogroup outputs the same bytes as with ample memory', async () => {
     let records = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(inputs(fc.integer()), { minLength: 1, maxLength: 3 }),
         limit,
         async (parents, limitBytes) => {
@@ -166,7 +166,7 @@ describe('when the data exceeds task memory', () => {
     const anyKey = fc.oneof(fc.integer({ min: -50, max: 50 }), mixed, fc.double(), fc.string())
     const rows = fc.array(fc.tuple(anyKey, fc.integer()), { minLength: 300, maxLength: 3000 })
     await fc.assert(
-      fc.asyncProperty(rows, limit, fc.boolean(), async (input, limitBytes, ascending) => {
+      fc.property(rows, limit, fc.boolean(), async (input, limitBytes, ascending) => {
         records += await sameBytes(maker => {
           const parent = maker.parallelize([input])
           const by = { kind: 'builtin', name: 'pairKey' } as const

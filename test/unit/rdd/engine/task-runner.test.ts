@@ -67,7 +67,7 @@ describe('task runner: narrow steps', () => {
       maxLength: 4,
     })
     await fc.assert(
-      fc.asyncProperty(sources, fc.array(stepMaker, { maxLength: 5 }), async (slices, makers) => {
+      fc.property(sources, fc.array(stepMaker, { maxLength: 5 }), async (slices, makers) => {
         const maker = new PlanMaker()
         const parent = maker.parallelize(slices)
         const made = makers.map(make => make(maker))

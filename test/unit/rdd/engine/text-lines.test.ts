@@ -48,7 +48,7 @@ describe('text lines', () => {
     const cuts = fc.array(fc.nat(), { maxLength: 5 })
     const chunkBytes = fc.integer({ min: 1, max: 20 })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         text,
         cuts,
         chunkBytes,

@@ -12,26 +12,22 @@ const line = fc.oneof(
 
 test('a sort preserves the content of ASCII and non-ASCII lines', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(line, { maxLength: 60 }),
-      fc.integer({ min: 0, max: 3 }),
-      async (lines, length) => {
-        const files = { '/lines': lines.map(each => `${each}\n`).join('') }
-        const all = lines.map(each => (each.endsWith('\r') ? each.slice(0, -1) : each))
-        const text = createLocal({ files }).textFile('/lines', 3)
-        const keyOf = (each: string): string => each.slice(0, length)
-        const expected = all.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0))
-        expect(await text.sortBy(each => each.slice(0, length), true, 2).collect()).toEqual(expected)
-        const changed = text.map(each => (each.length % 3 === 0 ? `${each}!` : each))
-        expect((await changed.sortBy(each => each, true, 2).collect()).length).toBe(all.length)
-      },
-    ),
+    fc.property(fc.array(line, { maxLength: 60 }), fc.integer({ min: 0, max: 3 }), async (lines, length) => {
+      const files = { '/lines': lines.map(each => `${each}\n`).join('') }
+      const all = lines.map(each => (each.endsWith('\r') ? each.slice(0, -1) : each))
+      const text = createLocal({ files }).textFile('/lines', 3)
+      const keyOf = (each: string): string => each.slice(0, length)
+      const expected = all.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0))
+      expect(await text.sortBy(each => each.slice(0, length), true, 2).collect()).toEqual(expected)
+      const changed = text.map(each => (each.length % 3 === 0 ? `${each}!` : each))
+      expect((await changed.sortBy(each => each, true, 2).collect()).length).toBe(all.length)
+    }),
     { numRuns: 40 },
   )
 })
 
-test('a string pair is encoded identically with or without its source bytes', () => {
-  fc.assert(
+test('a string pair is encoded identically with or without its source bytes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(line, line), { maxLength: 40 }), pairs => {
       const encoded = [true, false].map(atHand => {
         const encoder = new PairEncoder()

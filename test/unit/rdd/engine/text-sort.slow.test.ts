@@ -58,8 +58,8 @@ function sorted(
   return { rows: out, lines, spills, spilled }
 }
 
-test('TextSort matches a stable string sort, in memory and with runs spilled to disk', () => {
-  fc.assert(
+test('TextSort matches a stable string sort, in memory and with runs spilled to disk', async () => {
+  await fc.assert(
     fc.property(pairs, fc.boolean(), (rows, ascending) => {
       const expected = oracle(rows, ascending)
       const inMemory = sorted(rows, ascending, { limitBytes: 1e9, fanIn: 64, repeat: 1 })
@@ -68,7 +68,7 @@ test('TextSort matches a stable string sort, in memory and with runs spilled to 
       expect(inMemory.spilled).toBe(0)
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(keys, ascii), { minLength: 200, maxLength: 300 }),
       fc.boolean(),
@@ -112,8 +112,8 @@ test("encoders that reuse the buffers of finished encoders do not corrupt each o
   for (const { chunks, rows } of finished) expect(Buffer.concat(chunks).equals(encodeRows(rows))).toBe(true)
 })
 
-test('encodeTextPairs produces the same bytes as encodeRows', () => {
-  fc.assert(
+test('encodeTextPairs produces the same bytes as encodeRows', async () => {
+  await fc.assert(
     fc.property(
       fc.array(
         fc.tuple(

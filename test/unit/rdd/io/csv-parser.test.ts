@@ -13,10 +13,10 @@ function all(text: string, syntax = RFC): string[][] {
 }
 
 describe('CsvParser', () => {
-  test('agrees with csv-parse for any values', () => {
+  test('agrees with csv-parse for any values', async () => {
     const value = fc.string({ unit: fc.constantFrom('a', '"', ',', '\n', '\r\n', 'é', ' '), maxLength: 8 })
     const record = fc.array(value, { minLength: 2, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { maxLength: 6 }), fc.constantFrom('\n', '\r\n'), (records, lineEnd) => {
         const quoted = (text: string): string =>
           /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text

@@ -28,10 +28,10 @@ test('a CSV file split at record boundaries yields the same rows for any splits 
   const value = fc.string({ unit: fc.constantFrom('a', 'ü', ',', '"', '\n', ' ') })
   const rows = fc.array(fc.record({ a: value, b: value }), { minLength: 1, maxLength: 12 })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       rows,
       fc.integer({ min: 1, max: 9 }),
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
       async (given, chunk, cuts) => {
         const text = csvText({ header: true })
         const records = [

@@ -4,10 +4,10 @@ import { CsvRecords, RecordCrossesRange } from '../../../../src/rdd/io/formats/c
 
 const SYNTAX = { delimiter: ',', quote: '"', escape: '"' }
 
-test('every line belongs to exactly one record, whether the text is pushed at once or line by line', () => {
+test('every line belongs to exactly one record, whether the text is pushed at once or line by line', async () => {
   const line = fc.string({ unit: fc.constantFrom('a', '1', ',', '"', '\r'), maxLength: 6 })
   const multiLine = fc.constantFrom({}, { multiLine: true }, { multiLine: false })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line.map(text => `${text}\n`)), multiLine, (lines, options) => {
       const text = lines.join('')
       const records = new CsvRecords(SYNTAX, options, 2)

@@ -13,9 +13,9 @@ const SEEDED = { seed: 42, numRuns: 2_000 }
 const digits = (max: number, width: number): fc.Arbitrary<string> =>
   fc.nat(max).map(value => String(value).padStart(width, '0'))
 
-test('a line without quotes has the values that split() gives', () => {
+test('a line without quotes has the values that split() gives', async () => {
   const line = fc.string({ unit: fc.constantFrom('a', ',', ',', '€', ' ', 'x'.repeat(13)), minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(line, fc.constantFrom(',', '€'), (text, delimiter) => {
       const parser = new CsvParser(`${text}\nb${delimiter}c`, { delimiter, quote: '"', escape: '"' })
       expect(parser.next()).toEqual(text.split(delimiter))
@@ -24,12 +24,12 @@ test('a line without quotes has the values that split() gives', () => {
   )
 })
 
-test('recordBuilder builds the same object as property assignment, for any column names', () => {
+test('recordBuilder builds the same object as property assignment, for any column names', async () => {
   const name = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.constantFrom('a', '1', '"]', '\\', '\n', '\u2028', '\ud800', 'constructor', '__proto__'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(name, { maxLength: 200, size: 'max' }), names => {
       const expected: Record<string, unknown> = {}
       for (const [i, each] of names.entries()) expected[each] = i
@@ -41,8 +41,8 @@ test('recordBuilder builds the same object as property assignment, for any colum
   )
 })
 
-test('a number is read as Number() reads it', () => {
-  fc.assert(
+test('a number is read as Number() reads it', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^-?(0|[1-9]\d{0,14})(\.\d{1,16})?([eE][+-]?\d)?$/), text => {
       expect(readNumber(text)).toBe(Number(text))
     }),
@@ -50,14 +50,14 @@ test('a number is read as Number() reads it', () => {
   )
 })
 
-test('a date is read as Date reads it in UTC, unless its day does not exist', () => {
+test('a date is read as Date reads it in UTC, unless its day does not exist', async () => {
   const year = fc.integer({ min: 50, max: 9999 }).map(value => String(value).padStart(4, '0'))
   const day = fc.tuple(year, digits(13, 2), digits(32, 2)).map(fields => fields.join('-'))
   const time = fc
     .tuple(digits(24, 2), digits(60, 2), digits(60, 2), fc.stringMatching(/^(\.\d{1,10})?$/))
     .map(([hour, minute, second, fraction]) => `${hour}:${minute}:${second}${fraction}`)
   const zone = fc.constantFrom('', 'Z', '-01:30')
-  fc.assert(
+  await fc.assert(
     fc.property(day, fc.constantFrom('T', ' '), time, zone, (date, between, clock, offset) => {
       const exists = new Date(`${date}T00:00Z`).toJSON()?.startsWith(date)
       const expected = (iso: string): number => (exists ? Date.parse(iso) : Number.NaN)
@@ -72,7 +72,7 @@ test('a date is read as Date reads it in UTC, unless its day does not exist', ()
 
 const EDGE_NUMBERS = [-0, -0.5, 0.001, 1e-6, 1e-7, 1e9, 1e9 + 1, 999_999_999.999_999, 1e15 - 1, 1e15, 2 ** 53]
 
-test('numbers and dates are written as in JSON, and quoted if they contain the delimiter', () => {
+test('numbers and dates are written as in JSON, and quoted if they contain the delimiter', async () => {
   const decimal = fc.tuple(fc.maxSafeInteger(), fc.nat(18)).map(([whole, places]) => whole / 10 ** places)
   const amount = fc.integer().map(whole => whole / 1_000)
   const date = fc.oneof(
@@ -80,7 +80,7 @@ test('numbers and dates are written as in JSON, and quoted if they contain the d
     fc.date({ noInvalidDate: true, min: new Date('0900-01-01'), max: new Date('+010100-01-01') }),
   )
   const number = fc.oneof(fc.double(), decimal, amount, fc.constantFrom(...EDGE_NUMBERS))
-  fc.assert(
+  await fc.assert(
     fc.property(number, date, fc.constantFrom(',', '.', '-'), (value, time, delimiter) => {
       const texts = [numberText(value), time.toISOString()].map(text =>
         text.includes(delimiter) ? `"${text}"` : text,
@@ -106,11 +106,11 @@ test.each(['0001-01-00', '0001-00-01', '0001-13-01'])('%s is not a valid date', 
   expect(readIsoDate(text)).toBeUndefined()
 })
 
-test('text is written as UTF-8, and quoted only if it needs it', () => {
+test('text is written as UTF-8, and quoted only if it needs it', async () => {
   const unit = fc.constantFrom('a', ' ', ',', ';', '"', '\n', '\r', '\ufeff', 'é', '日', '😀', '\ud83d')
   const text = fc.oneof(fc.string({ unit, maxLength: 4 }), fc.constant('long '.repeat(300)))
   const rows = fc.array(fc.tuple(text, text), { maxLength: 2 })
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.constantFrom(',', ';', 'é'), (given, delimiter) => {
       const cell = (value: string): string =>
         /^\ufeff|["\r\n]/.test(value) || value.includes(delimiter)

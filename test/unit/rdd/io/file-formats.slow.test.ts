@@ -115,7 +115,7 @@ describe('CSV', () => {
   test('any strings round-trip through CSV, with or without a header or compression', async () => {
     const value = fc.string({ unit: fc.constantFrom('a', 'ü', ',', '"', '\n', '\r', ' ', ';') })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(value, value), { maxLength: 20 }),
         fc.boolean(),
         async (rows, isPacked) => {
@@ -240,7 +240,7 @@ describe('sinks', () => {
       return found
     }
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 1, max: content.byteLength - 1 }), { maxLength: 6 }),
         async cuts => {
           const bounds = [0, ...new Set(cuts.toSorted((a, b) => a - b)), content.byteLength]

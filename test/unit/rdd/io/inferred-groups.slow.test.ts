@@ -52,7 +52,7 @@ async function saved(parts: object[][], options: object, change = (row: object) 
 
 test('encoding row groups early saves the same rows as encoding after type inference, for any values', async () => {
   await fc.assert(
-    fc.asyncProperty(partitions, async parts => {
+    fc.property(partitions, async parts => {
       // With a partition column, rows are buffered and encoded only once all types are known.
       const held = await saved(parts, { partitionBy: 'folder' }, row => ({ ...row, folder: 'x' }))
       expect(await saved(parts, { rowGroupRows: 3 })).toEqual(held)

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { parseJsonLine } from '../../../../src/rdd/io/formats/json-line.ts'
 
 describe('a line of JSON', () => {
-  test('is parsed as by JSON.parse, except that unsafe integers become bigints', () => {
-    fc.assert(
+  test('is parsed as by JSON.parse, except that unsafe integers become bigints', async () => {
+    await fc.assert(
       fc.property(fc.json(), text => {
         fc.pre(!/\d{16}/.test(text))
         expect(parseJsonLine(text)).toEqual(JSON.parse(text))
@@ -20,12 +20,12 @@ describe('a line of JSON', () => {
     })
   })
 
-  test('keeps an integer of any length exact, wherever it is in the line', () => {
+  test('keeps an integer of any length exact, wherever it is in the line', async () => {
     const wholes = fc.integer({ min: 13, max: 20 }).chain(digits => {
       const max = 10n ** BigInt(digits)
       return fc.bigInt({ min: -max, max })
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.stringMatching(/^[\d.a é]{0,40}$/), wholes, (text, whole) => {
         const value = Number.isSafeInteger(Number(whole)) ? Number(whole) : whole
         expect(parseJsonLine(`["${text}",${whole}]`)).toEqual([text, value])

@@ -37,7 +37,7 @@ describe('lists and structs in Parquet', () => {
       },
       { noNullPrototype: true },
     )
-    const rows = fc.sample(row, { seed: 27, numRuns: 120 })
+    const rows = await fc.sample(row, { seed: 27, numRuns: 120 })
     await using mesh = createLocal()
     // Small row groups are all null or all empty in some columns.
     for (const rowGroupRows of [2, 1_000]) {

@@ -23,16 +23,11 @@ describe('saved rows are read back unchanged', () => {
     // A U+FEFF at the start of a file would be read as a byte-order mark.
     const line = TEXT.filter(text => !/[\n\r]|^\ufeff/.test(text))
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(line, { maxLength: 12 }),
-        PARTS,
-        fc.boolean(),
-        async (lines, parts, isPacked) => {
-          const local = createLocal()
-          await local.parallelize(lines, parts).saveAsTextFile('/lines', isPacked ? { codec: 'zstd' } : {})
-          expect(await local.textFile('/lines').collect()).toEqual(lines)
-        },
-      ),
+      fc.property(fc.array(line, { maxLength: 12 }), PARTS, fc.boolean(), async (lines, parts, isPacked) => {
+        const local = createLocal()
+        await local.parallelize(lines, parts).saveAsTextFile('/lines', isPacked ? { codec: 'zstd' } : {})
+        expect(await local.textFile('/lines').collect()).toEqual(lines)
+      }),
       { numRuns: runs(30, 1_000) },
     )
   })
@@ -46,7 +41,7 @@ describe('saved rows are read back unchanged', () => {
       withTypedArray: true,
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(anything, { maxLength: 8 }), PARTS, async (rows, parts) => {
+      fc.property(fc.array(anything, { maxLength: 8 }), PARTS, async (rows, parts) => {
         const local = createLocal()
         await local.parallelize(rows, parts).saveAsObjectFile('/rows')
         expect(await local.objectFile('/rows').collect()).toEqual(rows)
@@ -57,7 +52,7 @@ describe('saved rows are read back unchanged', () => {
 
   test('as JSON lines', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(JSON_VALUE, { maxLength: 12 }), PARTS, async (rows, parts) => {
+      fc.property(fc.array(JSON_VALUE, { maxLength: 12 }), PARTS, async (rows, parts) => {
         const local = createLocal()
         await local.parallelize(rows, parts).saveAsJsonLines('/rows')
         expect(await local.jsonLines('/rows').collect()).toEqual(rows)
@@ -71,7 +66,7 @@ describe('saved rows are read back unchanged', () => {
       .uniqueArray(NAME, { minLength: 1, maxLength: 4 })
       .chain(names => rowsOf(Object.fromEntries(names.map(name => [name, TEXT]))))
     await fc.assert(
-      fc.asyncProperty(columns, PARTS, fc.boolean(), async (rows, parts, isPacked) => {
+      fc.property(columns, PARTS, fc.boolean(), async (rows, parts, isPacked) => {
         const local = createLocal({ onWarning: () => {} })
         const codec = isPacked ? ({ codec: 'gzip' } as const) : {}
         await local.parallelize(rows, parts).saveAsCsv('/rows', { header: true, ...codec })
@@ -86,7 +81,7 @@ describe('saved rows are read back unchanged', () => {
   test('as CSV, with typed number, boolean, date and bigint columns', async () => {
     const rows = rowsOf({ n: NUMBER.filter(Number.isFinite), ok: fc.boolean(), at: DATE, id: LONG })
     await fc.assert(
-      fc.asyncProperty(rows, PARTS, async (some, parts) => {
+      fc.property(rows, PARTS, async (some, parts) => {
         const local = createLocal({ onWarning: () => {} })
         await local.parallelize(some, parts).saveAsCsv('/rows', { header: true })
         const types = { n: 'number', ok: 'boolean', at: 'date', id: 'bigint' } as const
@@ -108,7 +103,7 @@ describe('saved rows are read back unchanged', () => {
       more: fc.array(JSON_VALUE, { maxLength: 3 }),
     })
     await fc.assert(
-      fc.asyncProperty(rows, PARTS, fc.constantFrom(1, 3, 100), async (some, parts, rowGroupRows) => {
+      fc.property(rows, PARTS, fc.constantFrom(1, 3, 100), async (some, parts, rowGroupRows) => {
         const local = createLocal()
         await local.parallelize(some, parts).saveAsParquet('/rows', { rowGroupRows })
         expect(await local.parquet('/rows').collect()).toEqual(filled(some, null))

@@ -225,7 +225,7 @@ describe('decodePlan', () => {
 
   test('either decodes corrupted bytes or rejects them with BAD_MESSAGE', async () => {
     const bytes = await encodedPlan()
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(bytes.length), (at, value, length) => {
         const damaged = bytes.slice(0, length === 0 ? bytes.length : length)
         if (at < damaged.length) damaged[at] = value

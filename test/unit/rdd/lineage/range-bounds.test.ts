@@ -17,11 +17,11 @@ describe('range bounds', () => {
     expect(bounds(samples, 4)).toEqual([3, 6, 9])
   })
 
-  test('are ascending and distinct, and fewer than the partitions, for any sample', () => {
+  test('are ascending and distinct, and fewer than the partitions, for any sample', async () => {
     const sample = fc
       .array(fc.oneof(fc.integer({ min: 0, max: 5 }), fc.string({ maxLength: 1 })), { maxLength: 20 })
       .map(keys => ({ count: keys.length * 3, keys }))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(sample, { maxLength: 4 }),
         fc.integer({ min: 1, max: 8 }),

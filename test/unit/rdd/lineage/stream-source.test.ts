@@ -1,4 +1,4 @@
-import { assert, asyncProperty, integer } from 'fast-check'
+import { assert, integer, property } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { streamed } from '../../../../src/rdd/lineage/stream-source.ts'
 import type { FoundFile } from '../../../../src/rdd/index.ts'
@@ -44,7 +44,7 @@ describe('fromAsync', () => {
 
   test('keeps all elements in order, in any number of partitions', async () => {
     await assert(
-      asyncProperty(integer({ min: 0, max: 9_000 }), integer({ min: 1, max: 20 }), async (count, slices) => {
+      property(integer({ min: 0, max: 9_000 }), integer({ min: 1, max: 20 }), async (count, slices) => {
         const made = await createLocal().fromAsync(numbers(count), slices)
         expect(await made.getNumPartitions()).toBe(slices)
         expect(await made.collect()).toEqual(Array.from({ length: count }, (_, i) => i))

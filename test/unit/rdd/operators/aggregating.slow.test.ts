@@ -20,7 +20,7 @@ describe('tree aggregation', () => {
   test('treeReduce and treeAggregate keep the order of elements, whatever the depth', async () => {
     const words = fc.array(fc.constantFrom<string>('a', 'b', 'c'), { maxLength: 60 })
     await fc.assert(
-      fc.asyncProperty(words, partitionCounts, fc.integer({ min: 1, max: 4 }), async (data, s, depth) => {
+      fc.property(words, partitionCounts, fc.integer({ min: 1, max: 4 }), async (data, s, depth) => {
         const rdd = mesh.parallelize(data, s)
         // Concatenation is associative, not commutative.
         const lists = rdd.treeAggregate(
@@ -60,7 +60,7 @@ test('reduceByKeyLocally reduces the values of each key in order, comparing keys
   const keys = fc.constantFrom<unknown>('a', 1, Number.NaN, null, 0, -0)
   const pairs = fc.array(fc.tuple(keys, fc.constantFrom('x', 'y', 'z')), { maxLength: 25 })
   await fc.assert(
-    fc.asyncProperty(pairs, fc.integer({ min: 1, max: 5 }), async (data, s) => {
+    fc.property(pairs, fc.integer({ min: 1, max: 5 }), async (data, s) => {
       const rdd = mesh.parallelize(data, s)
       const local = await rdd.reduceByKeyLocally((a, b) => a + b)
       const expected = new Map<unknown, string>()
@@ -78,7 +78,7 @@ describe('histogram', () => {
     })
     const bounds = fc.uniqueArray(fc.integer({ min: -8, max: 8 }), { minLength: 2, maxLength: 6 })
     await fc.assert(
-      fc.asyncProperty(values, bounds, async (data, some) => {
+      fc.property(values, bounds, async (data, some) => {
         const sorted = some.toSorted((a, b) => a - b)
         const expected = sorted.slice(1).map((high, i) => {
           const isLast = i === sorted.length - 2
@@ -106,7 +106,7 @@ describe('histogram', () => {
 
 test('any and all match Array.some and Array.every, and any stops early', async () => {
   await fc.assert(
-    fc.asyncProperty(numbers, partitionCounts, async (data, s) => {
+    fc.property(numbers, partitionCounts, async (data, s) => {
       const rdd = mesh.parallelize(data, s)
       expect(await rdd.any(n => n > 5)).toBe(data.some(n => n > 5))
       expect(await rdd.all(n => n < 5)).toBe(data.every(n => n < 5))

@@ -10,7 +10,7 @@ describe('asynchronous functions', () => {
   test('mapAsync keeps the order of elements, whichever call finishes first', async () => {
     const waits = fc.array(fc.nat(5), { maxLength: 30 })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         waits,
         fc.integer({ min: 1, max: 4 }),
         fc.integer({ min: 1, max: 9 }),

@@ -44,7 +44,7 @@ describe('bigints and numbers', () => {
   test('sum to the exact result as a number', async () => {
     const element = fc.oneof(fc.integer(), fc.bigInt({ min: -(2n ** 40n), max: 2n ** 40n }), fc.boolean())
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(element, { maxLength: 20 }),
         fc.integer({ min: 1, max: 4 }),
         async (some, parts) => {

@@ -20,7 +20,7 @@ function check<T>(
   data: fc.Arbitrary<T>,
   claim: (data: T, partitions: number) => Promise<void>,
 ): Promise<void> {
-  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
+  return fc.assert(fc.property(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
 /** Key as the mesh compares it, as text. */

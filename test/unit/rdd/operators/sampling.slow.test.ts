@@ -25,7 +25,7 @@ function isWithin(part: readonly number[], whole: readonly number[]): boolean {
 describe('sample', () => {
   test('keeps order, returns nothing at fraction 0 and everything at 1, and is deterministic for a seed', async () => {
     await fc.assert(
-      fc.asyncProperty(numbers, partitionCounts, seeds, async (data, s, seed) => {
+      fc.property(numbers, partitionCounts, seeds, async (data, s, seed) => {
         const rdd = mesh.parallelize(data, s)
         expect(await rdd.sample(false, 0, seed).collect()).toEqual([])
         expect(await rdd.sample(false, 1, seed).collect()).toEqual(data)
@@ -92,7 +92,7 @@ describe('randomSplit', () => {
   test('gives each element to exactly one part, whatever the weights', async () => {
     const weights = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         numbers,
         partitionCounts,
         seeds,
@@ -126,7 +126,7 @@ describe('randomSplit', () => {
 describe('takeSample', () => {
   test('returns the requested number of elements if available, and is deterministic for a seed', async () => {
     await fc.assert(
-      fc.asyncProperty(numbers, partitionCounts, seeds, fc.nat(50), async (data, s, seed, num) => {
+      fc.property(numbers, partitionCounts, seeds, fc.nat(50), async (data, s, seed, num) => {
         const rdd = mesh.parallelize(data, s)
         const sample = await rdd.takeSample(false, num, seed)
         expect(sample.length).toBe(Math.min(num, data.length))
@@ -190,7 +190,7 @@ describe('sampleByKey', () => {
   test('sampleByKeyExact draws exactly ceil(count × fraction) pairs of each key', async () => {
     const keys = fc.array(fc.constantFrom('a', 'b'), { maxLength: 30 })
     await fc.assert(
-      fc.asyncProperty(keys, partitionCounts, seeds, fc.boolean(), async (data, s, seed, withReplacement) => {
+      fc.property(keys, partitionCounts, seeds, fc.boolean(), async (data, s, seed, withReplacement) => {
         const rdd = mesh.parallelize(
           data.map((key, i) => [key, i]),
           s,

@@ -94,7 +94,7 @@ describe('CSV', () => {
     } as const)
     const records = fc.array(record, { maxLength: 5 })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         records,
         strict,
         dropping,

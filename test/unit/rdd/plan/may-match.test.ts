@@ -33,7 +33,7 @@ function columnOf<T>(type: Range['type'], all: readonly T[], keyOf: (value: T) =
   })
 }
 
-test('statistics never rule out a row that JavaScript accepts', () => {
+test('statistics never rule out a row that JavaScript accepts', async () => {
   const column = fc.oneof(
     columnOf('number', NUMBERS, value => value),
     columnOf('number', BIGINTS, value => value),
@@ -48,7 +48,7 @@ test('statistics never rule out a row that JavaScript accepts', () => {
     const skipping = conditions.filter(condition => !mayMatch(condition, () => ({ values, range })))
     expect(skipping.find(condition => rows.some(row => isKept(condition, row)))).toBeUndefined()
   })
-  fc.assert(property, { numRuns: runs(200, 5_000) })
+  await fc.assert(property, { numRuns: runs(200, 5_000) })
 })
 
 const NUMBER: Range = { type: 'number', min: 10, max: 20 }

@@ -74,14 +74,14 @@ describe('planStages', () => {
     expect(planStages(empty).map(({ partitions }) => partitions)).toEqual([[], [0]])
   })
 
-  test('any plan: parents come first, every read shuffle has exactly one writer, the same plan gives the same stages', () => {
+  test('any plan: parents come first, every read shuffle has exactly one writer, the same plan gives the same stages', async () => {
     const partitions = 2
     const pick = fc.record({
       kind: fc.constantFrom('range', 'steps', 'shuffle', 'cogroup'),
       a: fc.nat(),
       b: fc.nat(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pick, { minLength: 1, maxLength: 14 }), picks => {
         const shapes = picks.map(({ kind, a, b }, id): Shape => {
           if (id === 0 || kind === 'range') return range(partitions)

@@ -46,12 +46,12 @@ class Watch {
 }
 
 describe('concurrent jobs', () => {
-  test('within a session, the job with the fewest running tasks is scheduled next, for any arrival order', () => {
+  test('within a session, the job with the fewest running tasks is scheduled next, for any arrival order', async () => {
     const act = fc.oneof(
       { weight: 1, arbitrary: fc.record({ tasks: fc.integer({ min: 1, max: 40 }) }) },
       { weight: 12, arbitrary: fc.record({ end: fc.nat() }) },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(act, { minLength: 20, maxLength: 100 }), acts => {
         const scene = new Scene(1, PEERS)
         const watch = new Watch(scene)

@@ -126,8 +126,8 @@ describe('detached jobs', () => {
     fc.array(change, { maxLength: 5 }).map(changes => ({ type: 'jobs', changes }) as const),
   )
 
-  test('end at most once for any command sequence, and behave the same after a snapshot is restored', () => {
-    fc.assert(
+  test('end at most once for any command sequence, and behave the same after a snapshot is restored', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(command, fc.nat(60)), { maxLength: 40 }), fc.nat(40), (log, cut) => {
         const jobs = new Jobs()
         let restored: Jobs | undefined

@@ -281,7 +281,7 @@ class World {
   }
 }
 
-test('under random failures and elections, no peer exceeds its resources and every job finishes', () => {
+test('under random failures and elections, no peer exceeds its resources and every job finishes', async () => {
   const needs = fc.constantFrom<Resources | undefined>(
     undefined,
     GPU,
@@ -309,7 +309,7 @@ test('under random failures and elections, no peer exceeds its resources and eve
     },
     { weight: 1, arbitrary: fc.constant((world: World) => world.elect()) },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
       fc.array(act, { minLength: 30, maxLength: 100 }),

@@ -104,10 +104,10 @@ test('a shuffle that changes before any part is written costs a new run only aft
   expect(jobs.get('a/1')).toMatchObject({ status: 'running', run: 1 })
 })
 
-test('for any log, all tasks that write to one directory read one shuffle version, also across snapshots', () => {
+test('for any log, all tasks that write to one directory read one shuffle version, also across snapshots', async () => {
   const small = fc.nat(2)
   const step = fc.record({ kind: fc.nat(9), run: fc.nat(4), version: small, flag: fc.boolean() })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), steps => {
       let jobs = after(save('a/1'))
       let term = 1

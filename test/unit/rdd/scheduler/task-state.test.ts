@@ -23,11 +23,11 @@ const ARROWS: Record<string, Partial<Record<Act, string>>> = {
   accepted: { end: 'accepted' },
 }
 
-test('a task allows only the documented state transitions', () => {
+test('a task allows only the documented state transitions', async () => {
   const acts = fc.array(fc.constantFrom<Act>('begin', 'begin', 'end', 'seal', 'accept', 'lose'), {
     maxLength: 20,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(acts, all => {
       const task = newTask()
       let begun = 0

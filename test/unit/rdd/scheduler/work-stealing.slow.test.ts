@@ -33,8 +33,8 @@ const jobs = fc.array(fc.record({ atMs, session: fc.constantFrom('s', 't'), dura
 
 describe('a worker is idle only briefly while tasks are queued elsewhere', () => {
   for (const self of ['p0', undefined])
-    test(`for any task durations, on 1 to 10 peers with 1 to 128 workers, ${self === undefined ? 'with jobs distributed from the start' : 'with jobs starting on the leader'}`, () => {
-      fc.assert(
+    test(`for any task durations, on 1 to 10 peers with 1 to 128 workers, ${self === undefined ? 'with jobs distributed from the start' : 'with jobs starting on the leader'}`, async () => {
+      await fc.assert(
         fc.property(peers, jobs, fc.nat(), (machines, all, seed) => {
           const mesh = new ModelMesh({ self, seed })
           for (const [index, { workers, atMs: joinsMs }] of machines.entries())

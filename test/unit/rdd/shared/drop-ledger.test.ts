@@ -15,12 +15,12 @@ function reportOf(lines: readonly boolean[], partition: number, read: number): D
   return report
 }
 
-test('duplicate and partial reports, in any order, count each malformed line of the file once', () => {
+test('duplicate and partial reports, in any order, count each malformed line of the file once', async () => {
   const file = fc.array(fc.array(fc.boolean(), { maxLength: 50, size: 'max' }), {
     minLength: 1,
     maxLength: 5,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(file, fc.array(fc.tuple(fc.nat(), fc.nat(60))), (partitions, reads) => {
       const ledger = new DropLedger(partitions.map((_, at) => [{ path: '/a', beginsFile: at === 0 }]))
       const bad = partitions.flat().flatMap((isBad, at) => (isBad ? [at + 1] : []))

@@ -158,8 +158,8 @@ describe('AccumulatorMerge', () => {
       }),
     )
 
-  test('merges each partition once, and in partition order until it is flushed', () => {
-    assert(
+  test('merges each partition once, and in partition order until it is flushed', async () => {
+    await assert(
       property(arrivals, boolean(), ({ expected, arriving }, isMapStage) => {
         const merged: number[] = []
         const merge = new AccumulatorMerge(

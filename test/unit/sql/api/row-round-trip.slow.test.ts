@@ -92,17 +92,20 @@ const ZONES = ['UTC', 'Europe/Berlin', 'America/Los_Angeles']
 const entries = Object.entries(COLUMNS)
 const types = { id: 'INTEGER', ...Object.fromEntries(entries.map(([name, [type]]) => [name, type])) } as const
 
-function sampleRows(seed: number, count: number): ({ id: number } & Record<string, unknown>)[] {
+async function sampleRows(
+  seed: number,
+  count: number,
+): Promise<({ id: number } & Record<string, unknown>)[]> {
   const row = record(
     Object.fromEntries(entries.map(([name, [, , values]]) => [name, nullable<unknown>(values)])),
   )
-  return fc.sample(row, { seed, numRuns: count }).map((values, id) => ({ id, ...values }))
+  return (await fc.sample(row, { seed, numRuns: count })).map((values, id) => ({ id, ...values }))
 }
 
 test.each(ZONES)(
   'every type survives a round trip through RDD, table, SQL, RDD and Parquet in %s',
   async timeZone => {
-    const rows = sampleRows(timeZone.length, runs(100, 3_000))
+    const rows = await sampleRows(timeZone.length, runs(100, 3_000))
     const warnings: string[] = []
     await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
     await mesh
@@ -127,24 +130,24 @@ test.each(ZONES)(
 test.each(ZONES.slice(1))(
   'every type survives INSERT and MERGE from objects with shuffled keys in %s',
   async timeZone => {
-    const rows = sampleRows(timeZone.length, runs(60, 2_000))
+    const rows = await sampleRows(timeZone.length, runs(60, 2_000))
+    const keys = Object.keys(types)
+    const orders = await fc.sample(fc.shuffledSubarray(keys, { minLength: keys.length }), {
+      seed: 1,
+      numRuns: rows.length,
+    })
     const shuffled = (part: typeof rows) =>
       mesh.parallelize(
         part.map(row => {
-          const keys = Object.keys(row)
-          const [order] = fc.sample(fc.shuffledSubarray(keys, { minLength: keys.length }), {
-            seed: row.id,
-            numRuns: 1,
-          })
           // A Date is an instant, so the wall-clock time is given as text.
           const clock = row['clock'] instanceof Date ? row['clock'].toISOString().slice(0, -1) : null
-          return Object.fromEntries(order!.map(key => [key, key === 'clock' ? clock : row[key]]))
+          return Object.fromEntries(orders[row.id]!.map(key => [key, key === 'clock' ? clock : row[key]]))
         }),
         2,
       )
     const warnings: string[] = []
     await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
-    await mesh.parallelize(sampleRows(1, 20)).saveAsTable('t', { types })
+    await mesh.parallelize(await sampleRows(1, 20)).saveAsTable('t', { types })
     await mesh.execute(
       `insert into t from last;
      merge into t using first using (id) when matched then update set * when not matched then insert *`,
@@ -160,7 +163,7 @@ test.each(ZONES.slice(1))(
   async timeZone => {
     // A Date is an instant, and so no wall-clock time. Objects cannot be parameters.
     const names = ['id', ...Object.keys(COLUMNS).filter(name => !['clock', 'point', 'counts'].includes(name))]
-    const rows = sampleRows(timeZone.length, runs(6, 60))
+    const rows = await sampleRows(timeZone.length, runs(6, 60))
     await using mesh = createLocal()
     await mesh
       .parallelize(rows)

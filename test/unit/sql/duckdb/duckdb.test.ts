@@ -53,7 +53,7 @@ const asText = (rows: readonly Row[]): Row[] =>
 
 describe('DuckDB reads what Shoal saves', () => {
   const each = async (check: (rows: Row[], parts: number) => Promise<void>): Promise<void> =>
-    fc.assert(fc.asyncProperty(ROWS, PARTS, check), { numRuns: runs(15, 500) })
+    fc.assert(fc.property(ROWS, PARTS, check), { numRuns: runs(15, 500) })
 
   test('as Parquet, without declared columns', async () => {
     await each(async (rows, parts) => {
@@ -112,7 +112,7 @@ describe('Shoal reads what DuckDB writes', () => {
     expected: (rows: Row[]) => Row[],
   ) =>
     fc.assert(
-      fc.asyncProperty(ROWS, async rows => {
+      fc.property(ROWS, async rows => {
         expect(await read(await written(rows, format))).toEqual(expected(asText(allColumns(rows))))
       }),
       { numRuns: runs(15, 500) },
@@ -156,7 +156,7 @@ describe('Shoal reads what DuckDB writes', () => {
 
   test('as JSON lines with nested values', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(JSON_VALUE, { minLength: 1, maxLength: 6 }), async values => {
+      fc.property(fc.array(JSON_VALUE, { minLength: 1, maxLength: 6 }), async values => {
         const local = createLocal({ onWarning() {} })
         await local
           .parallelize(

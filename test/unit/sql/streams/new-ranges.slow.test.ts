@@ -47,7 +47,7 @@ test('any history of growth, limits and interruptions gives each offset one txn'
     maxOffsets: fc.integer({ min: 1, max: 9 }),
     finished: fc.nat(3),
   })
-  const property = fc.asyncProperty(fc.array(round, { maxLength: 6 }), async rounds => {
+  const property = fc.property(fc.array(round, { maxLength: 6 }), async rounds => {
     mesh.files.clear()
     const log: Record<string, [number, number]> = {}
     const batches: string[][] = []

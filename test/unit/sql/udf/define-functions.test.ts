@@ -113,7 +113,7 @@ test('the identity function returns a column of each scalar type unchanged', asy
 
 test('the identity function returns random lists, structs and maps unchanged', async () => {
   const columns = fc.array(nested(3), { minLength: 4, maxLength: 4 })
-  await fc.assert(fc.asyncProperty(columns, fc.nat(), expectRoundTrips), {
+  await fc.assert(fc.property(columns, fc.nat(), expectRoundTrips), {
     numRuns: runs(2, 40),
     endOnFailure: true,
   })

@@ -214,7 +214,7 @@ test('in any order of events, each task ends once, and no worker is idle while t
   )
   const actions = fc.array(action, { maxLength: 60, size: 'max' })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: 1, max: 16 }),
       fc.boolean(),
       fc.boolean(),

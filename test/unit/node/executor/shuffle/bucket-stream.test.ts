@@ -77,7 +77,7 @@ describe('framing', () => {
     const bucket = fc.record({ map: fc.nat(0xffff_ffff), bytes: fc.uint8Array({ maxLength: 40 }) })
     const sizes = fc.array(fc.nat(25), { maxLength: 60 })
     await fc.assert(
-      fc.asyncProperty(fc.array(bucket, { maxLength: 12 }), sizes, async (buckets, chunkSizes) => {
+      fc.property(fc.array(bucket, { maxLength: 12 }), sizes, async (buckets, chunkSizes) => {
         const read = whole(await gather(readBuckets(cut(framed(buckets), chunkSizes))))
         expect(read.map(({ map, bytes }) => ({ map, bytes: [...bytes] }))).toEqual(
           buckets.map(({ map, bytes }) => ({ map, bytes: [...bytes] })),

@@ -134,32 +134,28 @@ test('in any order of events, tasks get the right partitions within the budget, 
     fc.nat(200),
   )
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 80, maxLength: 120 }),
-      fc.boolean(),
-      async (steps, connected) => {
-        reset()
-        isConnected = connected
-        const sources = range(12).map(peer => sourceOf(peer))
-        const handles: Disposable[] = []
-        const reads: Promise<boolean>[] = []
-        for (const [kind, n] of steps) {
-          const source = sources[n % 12]!
-          if (kind === 'prefetch') handles.push(prefetch(source, range(n % 17)))
-          else if (kind === 'take') reads.push(taken(source, n % 7).then(got => got === n % 7))
-          else if (kind === 'drop') handles[n % 20]?.[Symbol.dispose]()
-          else if (asked.length > 0) {
-            const bytes = [1, 25_000, 900_000, 900_000, 1_100_000][n % 5]
-            await answer(asked.splice(n % asked.length, 1)[0]!, { bytes, isOld: n % 3 === 0 })
-          }
-          expect(queue.heldBytes).toBeLessThanOrEqual(1.01 * EXECUTOR.prefetchedBytesMax)
+    fc.property(fc.array(step, { minLength: 80, maxLength: 120 }), fc.boolean(), async (steps, connected) => {
+      reset()
+      isConnected = connected
+      const sources = range(12).map(peer => sourceOf(peer))
+      const handles: Disposable[] = []
+      const reads: Promise<boolean>[] = []
+      for (const [kind, n] of steps) {
+        const source = sources[n % 12]!
+        if (kind === 'prefetch') handles.push(prefetch(source, range(n % 17)))
+        else if (kind === 'take') reads.push(taken(source, n % 7).then(got => got === n % 7))
+        else if (kind === 'drop') handles[n % 20]?.[Symbol.dispose]()
+        else if (asked.length > 0) {
+          const bytes = [1, 25_000, 900_000, 900_000, 1_100_000][n % 5]
+          await answer(asked.splice(n % asked.length, 1)[0]!, { bytes, isOld: n % 3 === 0 })
         }
-        for (await turn(); asked.length > 0;) await answer(asked.pop()!)
-        expect(await Promise.all(reads)).not.toContain(false)
-        for (const handle of handles) handle[Symbol.dispose]()
-        expect(queue.heldBytes).toBe(0)
-      },
-    ),
+        expect(queue.heldBytes).toBeLessThanOrEqual(1.01 * EXECUTOR.prefetchedBytesMax)
+      }
+      for (await turn(); asked.length > 0;) await answer(asked.pop()!)
+      expect(await Promise.all(reads)).not.toContain(false)
+      for (const handle of handles) handle[Symbol.dispose]()
+      expect(queue.heldBytes).toBe(0)
+    }),
     { numRuns: 20, seed: 1 },
   )
 })

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { MemoryGrants, PAGE_BYTES } from '../../../../../src/node/executor/worker/memory-grants.ts'
 import { awaitMemory, loanBytes } from '../../../../../src/rdd/task/borrowed-memory.ts'
 
-test('grants other than a loan never exceed the total, and each worker can always get its guaranteed share', () => {
+test('grants other than a loan never exceed the total, and each worker can always get its guaranteed share', async () => {
   const asks = fc.array(fc.tuple(fc.nat(3), fc.nat(40)), { maxLength: 80 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 8, max: 60 }), asks, (pages, wanted) => {
       const grants = MemoryGrants.of(4, pages * PAGE_BYTES)
       const has = [0, 0, 0, 0]

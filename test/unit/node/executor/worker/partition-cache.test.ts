@@ -218,7 +218,7 @@ test('any sequence of puts, drops and evictions respects the budgets and leaks n
     fc.record({ op: fc.constant('disk' as const), fails: fc.boolean() }),
   )
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, together) => {
+    fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, together) => {
       const bench = new Bench(60, 80)
       const begun: Promise<unknown>[] = []
       for (const each of steps) {
