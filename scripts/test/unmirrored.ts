@@ -20,7 +20,6 @@ const PRIVATE_INTERFACE_TESTS = [
   'unit/net/libp2p/idle-timers',
   'unit/net/libp2p/overload',
   'unit/net/libp2p/peer-transport',
-  'unit/net/libp2p/window-updates',
   'unit/net/rpc/bulk-connection',
   'unit/node/runs/program-output',
   'unit/rdd/io/parquet-pages',

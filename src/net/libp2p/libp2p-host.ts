@@ -21,7 +21,6 @@ import { KeyRing } from '../security/key-ring.ts'
 import { limitNegotiation, meshTls } from './mesh-tls.ts'
 import { CLIENT_PROTOCOL } from '../hello.ts'
 import { soleStream } from './sole-stream.ts'
-import { withBatchedWindowUpdates } from './window-updates.ts'
 
 export interface HostOptions {
   key: KeyObject
@@ -63,7 +62,7 @@ interface DialOptions extends TCPSocketOptions {
 
 export type Host = Libp2p<HostServices>
 
-/** With a larger window a stream's read buffer (4 MiB) can overflow, which resets the stream. */
+/** Well below a stream's read buffer (4 MiB), whose overflow resets the stream. */
 const STREAM_WINDOW_BYTES_MAX = 1 << 20
 /** Per connection: one frame channel, gossip, identify, and headroom for streams that are closing. */
 const STREAMS_MAX = 64
@@ -99,15 +98,13 @@ export async function createHost(options: HostOptions): Promise<Host> {
         invitationAcceptor(tls, keys),
       ],
       streamMuxers: [
-        withBatchedWindowUpdates(
-          yamux({
-            // Frame channels send their own pings.
-            enableKeepAlive: false,
-            maxInboundStreams: STREAMS_MAX,
-            maxOutboundStreams: STREAMS_MAX,
-            streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
-          }),
-        ),
+        yamux({
+          // Frame channels send their own pings.
+          enableKeepAlive: false,
+          maxInboundStreams: STREAMS_MAX,
+          maxOutboundStreams: STREAMS_MAX,
+          streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
+        }),
         () => bulkMuxer,
       ],
       connectionManager: {
