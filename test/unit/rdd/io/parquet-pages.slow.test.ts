@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/codecs.ts'
+import { lazySnappy } from '../../../../src/rdd/io/formats/parquet/codecs.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
@@ -95,10 +95,11 @@ test.each(['parquet', 'sql'])(
 )
 
 test('a Snappy page that is shorter than its header says is refused', () => {
-  const uncompress = checkedSnappy()
+  const uncompress = lazySnappy()
   const literal = Uint8Array.of(2, 4, 7, 8)
   expect(uncompress(literal, 2)).toEqual(Uint8Array.of(7, 8))
-  expect(() => uncompress(literal, 3)).toThrow('another length')
+  expect(() => uncompress(literal, 3)).toThrow('does not match')
+  expect(() => uncompress(literal, 1)).toThrow('does not match')
   expect(() => uncompress(literal.with(0, 3), 3)).toThrow('premature end')
 })
 

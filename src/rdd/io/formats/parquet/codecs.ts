@@ -1,10 +1,6 @@
 import { brotliDecompressSync, constants as zlib, gunzipSync, zstdDecompressSync } from 'node:zlib'
 import type { Compressors, RowGroup } from 'hyparquet'
 import { snappyUncompressor } from 'hysnappy'
-import { ThriftReader } from './footer/thrift-reader.ts'
-
-/** Snappy's data begins with its uncompressed length, as a varint. */
-const LENGTH_BYTES_MAX = 5
 
 /** Node's native codecs. */
 export const COMPRESSORS: Compressors = {
@@ -20,7 +16,7 @@ function oneBuffer(length: number): { chunkSize: number; maxOutputLength: number
 
 /** The codecs that decompress the pages of these row groups. */
 export async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> {
-  const usual = { ...COMPRESSORS, SNAPPY: checkedSnappy() }
+  const usual = { ...COMPRESSORS, SNAPPY: lazySnappy() }
   const hasLz4 = groups.some(({ columns }) =>
     columns.some(({ meta_data: meta }) => meta?.codec.startsWith('LZ4')),
   )
@@ -29,12 +25,8 @@ export async function compressorsOf(groups: readonly RowGroup[]): Promise<Compre
   return { ...usual, LZ4: decompressLz4, LZ4_RAW: decompressLz4Raw }
 }
 
-/** Snappy in WebAssembly. It trusts the length in the data, and would return stale bytes for a shorter one. */
-export function checkedSnappy(): (bytes: Uint8Array, length: number) => Uint8Array {
+/** Snappy in WebAssembly. It is compiled for the first page that needs it. */
+export function lazySnappy(): (bytes: Uint8Array, length: number) => Uint8Array {
   let uncompress: ReturnType<typeof snappyUncompressor> | undefined
-  return (bytes, length) => {
-    if (new ThriftReader(Buffer.from(bytes.subarray(0, LENGTH_BYTES_MAX))).unsigned() !== length)
-      throw new Error('a page has another length than it claims')
-    return (uncompress ??= snappyUncompressor())(bytes, length)
-  }
+  return (bytes, length) => (uncompress ??= snappyUncompressor())(bytes, length)
 }

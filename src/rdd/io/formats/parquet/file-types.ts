@@ -3,7 +3,7 @@ import type { FileInput } from '../file-input.ts'
 import { INSTANT_KEY, parquetColumns } from './parquet-types.ts'
 
 /** Enough for most footers. */
-const FIRST_READ = { initialFetchSize: 1 << 16, geoparquet: false }
+const FIRST_READ = { initialFetchSize: 1 << 16 }
 
 /** The types of a file's columns, except those that the writer lacks. */
 export async function fileTypes(input: FileInput): Promise<TypedColumn[]> {

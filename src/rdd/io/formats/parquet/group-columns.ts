@@ -170,9 +170,10 @@ function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray 
     throw new ParquetValueError(
       `column "${path[0]}" has a map whose keys hold structs or maps: read it with SQL, or omit the column with { columns }`,
     )
-  const values = valuesOf(children[1]!, scope)
+  // A map that stands for a set has no field for values.
+  const values = children[1] && valuesOf(children[1], scope)
   const keys = valuesOf(children[0]!, { ...scope, options: { decimals: 'string' } })
-  return [...keys].map((key, index) => [key, values[index]])
+  return [...keys].map((key, index) => [key, values === undefined ? null : values[index]])
 }
 
 /** @param tree The map's repeated group. */

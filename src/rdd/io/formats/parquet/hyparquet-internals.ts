@@ -7,7 +7,6 @@ export { parquetHeader } from 'hyparquet/src/column.js'
 export { ParquetTypes } from 'hyparquet/src/constants.js'
 export { DEFAULT_PARSERS, convert } from 'hyparquet/src/convert.js'
 export { decompressPage } from 'hyparquet/src/datapage.js'
-export { markGeoColumns } from 'hyparquet/src/geoparquet.js'
 export { readPlain } from 'hyparquet/src/plain.js'
 export {
   getMaxDefinitionLevel,

@@ -1,6 +1,5 @@
 import { parquetMetadata, type AsyncBuffer, type FileMetaData, type MetadataOptions } from 'hyparquet'
 import { withoutUndefinedBounds } from './footer/undefined-bounds.ts'
-import { markGeoColumns } from './hyparquet-internals.ts'
 import { fileTail, readFooter } from './footer/file-tail.ts'
 
 /** Large enough to fetch nearly all footers in one read. */
@@ -18,12 +17,10 @@ export async function checkedMetadata(
     refuse: reason => new Error(reason),
   })
   const tail = fileTail([withoutUndefinedBounds(footer)])
-  // Its search for geometry columns loops forever over a negative count, so that comes after the check.
-  const metadata = parquetMetadata(tail, { ...options, geoparquet: false })
+  const metadata = parquetMetadata(tail, options)
   const { schema, row_groups: groups } = metadata
   if (schema.some(({ num_children: count = 0 }) => !(Number.isInteger(count) && count >= 0)))
     throw new Error('its schema is damaged')
-  markGeoColumns(schema, metadata.key_value_metadata)
   // With a wrong number of rows the library leaves rows out, or adds empty ones.
   const repeated = new Set(schema.flatMap(each => (each.repetition_type === 'REPEATED' ? each.name : [])))
   for (const { num_rows: rows, columns } of groups) {

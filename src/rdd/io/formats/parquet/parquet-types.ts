@@ -71,8 +71,8 @@ export function parquetColumns(columns: readonly SchemaTree[]): TypedColumn[] {
 /** A list of scalars or of such lists. In older files the repeated field is the item itself. */
 function vectorType({ element, children: [repeated] }: SchemaTree): DataType | undefined {
   if (element.repetition_type === 'REPEATED') return repeated ? undefined : listOf(itemType(element))
-  if (element.converted_type !== 'LIST' || repeated === undefined || repeated.children.length > 1)
-    return undefined
+  const annotation = element.converted_type ?? element.logical_type?.type
+  if (annotation !== 'LIST' || repeated === undefined || repeated.children.length > 1) return undefined
   const [item] = repeated.children
   if (item === undefined) return vectorType(repeated)
   return listOf(vectorType(item) ?? (item.children.length === 0 ? itemType(item.element) : undefined))

@@ -32,10 +32,9 @@ const EXACT_SCALE_MAX = 22
 
 /**
  * Adapts a column for the library. Decimals lose their annotation, so that it returns the raw integers or bytes
- * instead of rounding. JSON gets the legacy converted type.
+ * instead of rounding.
  */
 export function storedElement(element: SchemaElement): SchemaElement {
-  if (element.logical_type?.type === 'JSON') return { ...element, converted_type: 'JSON' }
   if (!isDecimal(element)) return element
   const { converted_type: _converted, logical_type: _logical, ...plain } = element
   return plain

@@ -1,5 +1,5 @@
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
-import { checkedSnappy } from '../codecs.ts'
+import { lazySnappy } from '../codecs.ts'
 import { CODEC } from './decompressed-layout.ts'
 import type { ColumnChunk } from '../footer/chunk-metadata.ts'
 import { ThriftReader } from '../footer/thrift-reader.ts'
@@ -10,7 +10,7 @@ import { pageHeader } from './page-header.ts'
 type Decompress = (bytes: Uint8Array, length: number) => Uint8Array
 
 const CODECS: Record<number, Decompress> = {
-  [CODEC.snappy]: checkedSnappy(),
+  [CODEC.snappy]: lazySnappy(),
   [CODEC.gzip]: (bytes, length) => gunzipSync(bytes, { maxOutputLength: length }),
   [CODEC.zstd]: (bytes, length) => zstdDecompressSync(bytes, { maxOutputLength: length }),
 }
