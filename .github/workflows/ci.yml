@@ -15,7 +15,7 @@ concurrency:
 
 jobs:
   linux:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 90
     # `.ci/run` installs Debian's packages as root, and some tests create network namespaces and mounts. An init process
     # must reap the detached peers that tests kill.
@@ -23,46 +23,48 @@ jobs:
       image: node:24-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The tests of upgrades extract earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - name: Let root read the history of the runner's checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install Python's venv
-        run: apt-get update -qq && apt-get install -qq --no-install-recommends python3-venv
       - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Install Python, Java and Maven, which are older in Debian
+        run: |
+          micromamba create --quiet --yes --prefix /opt/tools --override-channels --channel conda-forge python=3.15 openjdk=25 maven
+          echo /opt/tools/bin >> "$GITHUB_PATH"
       - run: .ci/run
 
   macos:
-    runs-on: macos-15
+    runs-on: macos-26
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm ci
       - run: npm test
 
   package:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm ci && npm pack && mv shoal-*.tgz shoal.tgz
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package
           path: shoal.tgz
@@ -73,18 +75,18 @@ jobs:
     runs-on: windows-2025
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: package
       - name: Install the client
         run: npm install --global --prefix client ./shoal.tgz
-      - uses: Vampire/setup-wsl@v6
+      - uses: Vampire/setup-wsl@v7
         with:
           distribution: Ubuntu-24.04
           additional-packages: npm

@@ -38,13 +38,13 @@ run_drivers() {
 }
 
 run_jdbc() {
-  local jar="$tools/postgresql-42.7.7.jar"
-  [ -f "$jar" ] || mvn --quiet dependency:copy -Dartifact=org.postgresql:postgresql:42.7.7 -DoutputDirectory="$tools"
+  local jar="$tools/postgresql-42.7.15.jar"
+  [ -f "$jar" ] || mvn --quiet dependency:copy -Dartifact=org.postgresql:postgresql:42.7.15 -DoutputDirectory="$tools"
   in_both_dialects java -XX:TieredStopAtLevel=1 -cp "$jar" "$here/Jdbc.java"
 }
 
 run_django() {
-  install_python python-clients django==5.2.20 'psycopg[binary]==3.3.11'
+  install_python python-clients django==6.1.4 'psycopg[binary]==3.3.11'
   compare Django "$tools/python-clients/bin/python" "$here/compared/django_orm.py"
 }
 
@@ -71,7 +71,9 @@ run_postgres_fdw() {
 }
 
 run_superset() {
-  # Superset imports rich and cachetools without declaring them, and fails with a newer Flask-Caching.
+  # Superset requires versions of pandas and NumPy that have no builds after Python 3.12.
+  # It imports rich and cachetools without declaring them, and fails with a newer Flask-Caching.
+  [ -d "$tools/superset" ] || "${SUPERSET_PYTHON:-python3.12}" -m venv "$tools/superset"
   install_python superset apache-superset==6.1.0 psycopg2-binary==2.9.13 rich cachetools flask-caching==2.3.1
   export PATH="$tools/superset/bin:$PATH" SUPERSET_HOME="$work/superset" SUPERSET_SECRET_KEY ADMIN_PASSWORD
   SUPERSET_SECRET_KEY=$(openssl rand -hex 32)

@@ -48,15 +48,15 @@ fi
 if [ -z "${MINIO_SERVER:-}" ]; then
   micromamba create --quiet --yes --prefix "$tools/minio" --override-channels --channel conda-forge minio-server=2025.01.20.14.49.07
 fi
-# The test of examples/kafka starts a broker from these jars, on loopback. It needs Java 17.
+# The test of examples/kafka starts a broker from these jars, on loopback.
 if [ -z "${KAFKA_JARS:-}" ]; then
   MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --file scripts/test/kafka-pom.xml \
     dependency:copy-dependencies -DoutputDirectory="$tools/kafka"
 fi
 # deltalake reads the tables that Shoal writes, and writes tables for it to read. pandas and requests run the example of SQL over HTTP.
 # fsspec and hdfs are clients of WebHDFS.
-install_python_tool deltalake deltalake==1.7.0 pyarrow==27.0.0 pandas==3.1.2 requests==2.34.2 fsspec==2026.9.0 hdfs==2.7.3
+install_python_tool deltalake deltalake==1.8.0 pyarrow==27.0.0 pandas==3.1.2 requests==2.34.2 fsspec==2027.1.0 hdfs==2.7.3
 # Clients of the PostgreSQL listener.
-install_python_tool postgres-clients 'psycopg[binary]==3.3.11' sqlalchemy==2.1.10
+install_python_tool postgres-clients 'psycopg[binary]==3.3.11' sqlalchemy==2.1.11
 # Jupyter's own tools test the kernel and run the lecture.
 install_python_tool jupyter nbconvert==7.18.0 jupyter_kernel_test==0.7.0

@@ -46,15 +46,16 @@ const SWC = {
 export const JEST_PROJECT = {
   'package.json': JSON.stringify({
     dependencies: {
-      '@babel/plugin-proposal-decorators': '7.29.17',
-      '@babel/plugin-transform-class-properties': '7.29.17',
-      '@babel/plugin-transform-modules-commonjs': '7.29.17',
+      '@babel/core': '8.1.10',
+      '@babel/plugin-proposal-decorators': '8.1.7',
+      '@babel/plugin-transform-class-properties': '8.1.5',
+      '@babel/plugin-transform-modules-commonjs': '8.1.10',
       '@swc/core': '1.16.32',
       '@swc/jest': '0.2.39',
       'class-transformer': '0.5.1',
-      dayjs: '1.11.23',
+      dayjs: '1.12.0',
       jest: '30.5.2',
-      zod: '4.6.7',
+      zod: '4.7.4',
     },
     jest: {
       transform: {

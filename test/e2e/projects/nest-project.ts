@@ -2,15 +2,15 @@
 export const NEST_PROJECT = {
   'package.json': JSON.stringify({
     dependencies: {
-      '@nestjs/common': '11.2.16',
-      '@nestjs/config': '4.0.2',
-      '@nestjs/core': '11.2.16',
+      '@nestjs/common': '12.9.0',
+      '@nestjs/config': '12.1.2',
+      '@nestjs/core': '12.9.0',
       '@types/node': '^24',
       'class-transformer': '0.5.1',
       'class-validator': '0.15.1',
       'reflect-metadata': '0.2.2',
       rxjs: '7.8.2',
-      typescript: '5.9.3',
+      typescript: '7.1.2',
     },
   }),
   'tsconfig.json': JSON.stringify({

@@ -1,7 +1,7 @@
 /** A Next.js application whose route runs jobs, and returns what each gave or threw. */
 export const NEXT_PROJECT = {
   'package.json': JSON.stringify({
-    dependencies: { next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1', zod: '4.6.7' },
+    dependencies: { next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1', zod: '4.7.4' },
   }),
   'next.config.mjs': `export default { serverExternalPackages: process.env.EXTERNAL?.split(',') ?? [] }`,
   'app/api/job/route.js': `
