@@ -22,7 +22,7 @@ export function checkArgumentCounts<Methods extends object>(
   target: Methods,
   counts: NoInfer<ArgumentCounts<Methods>>,
 ): void {
-  for (const [key, names] of Object.entries(counts)) {
+  for (const [key, names] of Object.entries<readonly string[]>(counts)) {
     const count = Number(key)
     const taken = count === 0 ? 'no arguments' : `at most ${count} argument${count === 1 ? '' : 's'}`
     const mistakeOf = (given: readonly unknown[]): string | undefined => {

@@ -64,7 +64,7 @@ export function makeCertificate(peerKey: KeyObject): Certificate {
   })
   return {
     cert: new X509Certificate(Buffer.from(whole.toBER())).toString(),
-    key: own.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: own.privateKey.export({ type: 'pkcs8', format: 'pem' }),
   }
 }
 
