@@ -1,7 +1,9 @@
 import { join } from 'node:path'
 import type { DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import { parseSqlType, sqlName } from '../../../src/rows/types/duckdb-types.ts'
 import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 import { DIALECT_SETTINGS } from '../../../src/sql/duckdb/version/settings.ts'
+import { edited } from '../../../src/sql/parser/source-text.ts'
 
 /** What a query gives, with each value as DuckDB writes it. */
 export interface Answer {
@@ -51,9 +53,15 @@ export class Judge implements Disposable {
     return read.getRows().map(row => row.map(cellOf))
   }
 
+  /** Shoal spells types, and the names of columns without an alias, in its own way. Its recorded results test that. */
   async columns(sql: string): Promise<Answer['columns']> {
-    const described = await this.rows(`describe from (${sql})`)
-    return described.map(([name, type]) => ({ name: name!, type: type! }))
+    const { Database } = await import('../../../src/sql/duckdb/database.ts')
+    const { withAliasesInText } = await import('../../../src/sql/parser/aliases-in-text.ts')
+    const { Binder } = await import('../../../src/sql/parser/binder.ts')
+    await using parser = await Database.open({})
+    const named = await withAliasesInText(edited(sql, []), new Binder(parser))
+    const described = await this.rows(`describe from (${named.sql})`)
+    return described.map(([name, type]) => ({ name: name!, type: sqlName(parseSqlType(type!)) }))
   }
 
   async answer(sql: string): Promise<Answer> {

@@ -9,6 +9,7 @@ import { warnOfLoss, warnOfNarrowTypes } from '../../meanings/loss-warnings.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
+import { respellDescribedTypes } from '../../parser/described-types.ts'
 import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
 import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
@@ -44,8 +45,9 @@ export const BEFORE_BINDING: readonly BindingPass[] = [
   ({ tree, binder }) => nameUnpackedColumns(tree, binder),
   pinClocks,
   useTwinsInTry,
-  // It asks DuckDB for types, so all else must bind by now.
+  // These ask DuckDB for types, so all else must bind by now.
   convertLists,
+  ({ tree, binder }) => respellDescribedTypes(tree, binder),
 ]
 
 /** These run once the result's columns have their names, which their rewrites would otherwise change. */

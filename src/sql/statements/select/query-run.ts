@@ -38,7 +38,7 @@ import { withPivotValues } from '../../parser/pivot-values.ts'
 import { pinColumnNames, wrapSummarize } from '../../parser/pinned-values.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
-import { tablesIn, type Query } from '../../parser/tree.ts'
+import { fromsIn, tablesIn, type Query } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
 import { NO_ORIGINS, type ColumnOrigins } from '../../duckdb/file-values.ts'
@@ -380,10 +380,9 @@ class QueryRun {
     const known = this.#relations.get(source)
     if (known !== undefined) return known
     const { tree } = this.#statement
-    const from = tree?.type === 'SELECT_NODE' ? tree.from_table : undefined
-    const isDescribe = from?.type === 'SHOW_REF' && from.show_type === 'DESCRIBE'
+    const describe = fromsIn(tree).find(from => from.type === 'SHOW_REF' && from.show_type === 'DESCRIBE')
     // DESCRIBE needs no row, so it also works for types that cannot be shuffled.
-    if (isDescribe && tablesIn(from).length === tablesIn(tree).length)
+    if (describe !== undefined && tablesIn(describe).length === tablesIn(tree).length)
       return emptyTable(await this.#columnsOf(source))
     const { relation, steps } = await source.relation(this.#action)
     if (relation.kind === 'exchange') this.#runner.expectChanges()
