@@ -49,7 +49,7 @@ test.for([
   ],
   [
     /partial summaries/,
-    `select * exclude (std) from (summarize select day, ts, ts::time, ts::timestamptz, [n], if(id = 3, 'infinity', day) from m where id % 20 = 3)`,
+    `select * exclude (std) from (summarize select day, ts, ts::time as t, ts::timestamptz as z, [n] as l, if(id = 3, 'infinity', day) as d from m where id % 20 = 3)`,
   ],
   [/partial summaries/, `summarize select kind, kind from m`],
   [/partial summaries/, `summarize select kind, null as note from m`],
