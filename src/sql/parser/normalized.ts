@@ -18,7 +18,7 @@ import {
  * which survives printing and parsing.
  */
 
-const OPPOSITES: Record<ComparisonType, ComparisonType> = {
+export const OPPOSITES: Record<ComparisonType, ComparisonType> = {
   COMPARE_EQUAL: 'COMPARE_NOTEQUAL',
   COMPARE_NOTEQUAL: 'COMPARE_EQUAL',
   COMPARE_DISTINCT_FROM: 'COMPARE_NOT_DISTINCT_FROM',
@@ -64,6 +64,9 @@ function plainForm(expression: Expression): Expression | undefined {
   const { function_name: name, children } = expression
   if (name === 'if' && children.length === 3 && expression.schema === '')
     return caseWhen(children[0]!, children[1]!, children[2]!)
+  // count(t.*) counts rows.
+  if (name === 'count' && children[0]?.class === 'STAR' && !children[0].columns)
+    return { ...expression, function_name: 'count_star', children: [] }
   // LIKE with ESCAPE is printed as a call.
   return expression.is_operator && name.endsWith('like_escape') ? functionCall(name, children) : undefined
 }
@@ -97,7 +100,7 @@ function isFlat(query: Query): query is FlatSetOperation {
 }
 
 /** Those of nested unions of the same kind too, so that all operands together decide the types of the columns. */
-function operandsOf(operation: SetOperation): Query[] {
+export function operandsOf(operation: SetOperation): Query[] {
   const operands = isFlat(operation) ? operation.children : [operation.left, operation.right]
   if (!operation.setop_type.startsWith('UNION')) return operands
   return operands.flatMap(operand => {

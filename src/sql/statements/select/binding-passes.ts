@@ -9,9 +9,11 @@ import { warnOfLoss, warnOfNarrowTypes } from '../../meanings/loss-warnings.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
+import { respellDescribedTypes } from '../../parser/described-types.ts'
 import { rewriteFaults } from '../../parser/faults/rewrite-faults.ts'
 import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
+import { nameUnpackedColumns } from '../../parser/unpacked-columns.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
@@ -40,10 +42,12 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 /** These run before the tree is first bound, which may fail without them. */
 export const BEFORE_BINDING: readonly BindingPass[] = [
   ({ tree, schemas }) => checkLateralAliases(tree, [...schemas.values()].flat()),
+  ({ tree, binder }) => nameUnpackedColumns(tree, binder),
   pinClocks,
   useTwinsInTry,
-  // It asks DuckDB for types, so all else must bind by now.
+  // These ask DuckDB for types, so all else must bind by now.
   convertLists,
+  ({ tree, binder }) => respellDescribedTypes(tree, binder),
 ]
 
 /** These run once the result's columns have their names, which their rewrites would otherwise change. */
