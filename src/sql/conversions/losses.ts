@@ -12,10 +12,11 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { isUtcMidnight } from '../duckdb/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
+import { hasIgnoredEnding, hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'
 
 /**
  * What DuckDB's casts lose without an error, how to check a value for it, and what each way of converting does about it.
- * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for the `century`.
+ * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for `century` and `endingOfTime`.
  */
 
 /**
@@ -50,10 +51,9 @@ const CODE = /^\s*(?:0\d\d|\+\d{7,}\s*$|\d{2,}[eE]\d+\s*$|\d+_\d)/
 const FRACTION = /^\s*[+-]?\d*(?:\.\d*[1-9]|[\d.]+[eE]-)/
 const SHORT_YEAR = /^\s*\d\d?[-/\\ ]\d\d?[-/\\ ]\d/
 const TWO_DATES = /^\s*\d{4}[-/]\d\d?[-/]\d\d?\D.*\d{4}[-/]\d/
+const ZONED_DAY = /^\s*\d{4}-\d\d-\d\d ?(?:Z|[+-][\d:]+)\s*$/
 const TIME_OF_DAY = /\d[ T][0:.]*[1-9]/
 const NANOSECONDS = /\.\d{6}\d*[1-9]/
-/** An offset from UTC other than zero. */
-const OFFSET = /:\d\d(?:\.\d*)?\s*[+-][0:]*[1-9]/
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
 const TOLERANCES = { 32: 2e-7, 64: 2e-15 } as const
 
@@ -139,6 +139,14 @@ export const LOSSES = {
     ways: { comparison: 'refuse' },
     reasons: { comparison: 'loses all but its first date: give each date as a value of its own' },
   },
+  /** '2026-01-22 +02', as which JDBC sends a date → an error */
+  zoneOfDay: {
+    applies: fromText(to => to.kind === 'date'),
+    occurs: ({ value }) => matches(value, ZONED_DAY),
+    pattern: ZONED_DAY,
+    ways: { comparison: 'avoid' },
+    reasons: { comparison: 'cannot have a zone: give only the day' },
+  },
   /** '2026-01-22 10:00:00' → 2026-01-22 */
   timeOfText: {
     applies: fromText(to => to.kind === 'date'),
@@ -171,6 +179,24 @@ export const LOSSES = {
     pattern: OFFSET,
     ways: { ...NOT_STORED, comparison: 'warn' },
     reasons: { comparison: 'loses its offset: omit that, or cast the text to TIMESTAMPTZ for the instant' },
+  },
+  /** '… 10:00:00+02:00' → 10:00:00 as a TIMESTAMP_NS, which Shoal converts to UTC */
+  offsetOfNanoseconds: {
+    applies: fromText(hasNanoseconds),
+    occurs: ({ value }) => matches(value, OFFSET),
+    pattern: OFFSET,
+    ways: { comparison: 'avoid' },
+    reasons: { comparison: 'loses its offset: give the time in UTC' },
+  },
+  /** '… 10:00:00 PM' → 10:00:00. The other ways fail in `castOperand`. */
+  endingOfTime: {
+    applies: fromText(to => to.kind === 'timestamp'),
+    occurs: ({ value }) => hasIgnoredEnding(value),
+    pattern: IGNORED_ENDING,
+    ways: { comparison: 'refuse' },
+    reasons: {
+      comparison: 'would lose what follows its time: parse it with strptime(), or cast it to TIMESTAMPTZ',
+    },
   },
 
   /** '["a\nb"]' → [anb]. The cast has a syntax of its own, which reads most JSON, but no object as a map. */
@@ -277,10 +303,6 @@ function fromText(isTarget: (to: DataType) => boolean): Loss['applies'] {
 
 function isFloat32(type: DataType): boolean {
   return type.kind === 'float' && type.bits === 32
-}
-
-function hasNanoseconds(type: DataType): boolean {
-  return type.kind === 'timestamp' && type.unit === 'ns'
 }
 
 /** Whether even ordinary values may differ after a cast there and back. */

@@ -26,6 +26,7 @@ import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
+import { DIALECT_MACROS } from './version/macros.ts'
 import { DIALECT_SETTINGS } from './version/settings.ts'
 import { FAULTS, faultsWith, type FaultName } from './version/faults.ts'
 
@@ -288,6 +289,7 @@ export class Database implements AsyncDisposable {
     const result = await this.#enqueue(() =>
       this.#isStepwise() ? this.#stepwise(connection.startStream(sql)) : connection.stream(sql),
     )
+    using _open = { [Symbol.dispose]: () => guardSyncCall(() => this.#endStream(result)) }
     for (;;) {
       const chunk = await this.#enqueue(() => result.fetchChunk())
       if (chunk === null || guardSyncCall(() => chunk.rowCount) === 0) break
@@ -298,6 +300,14 @@ export class Database implements AsyncDisposable {
       guardSyncCall(() => chunk.reset())
     }
     this.onStatementEnd?.()
+  }
+
+  /** A stream that its reader has left would block the connection. */
+  #endStream(result: DuckDBResult): void {
+    if (this.#isClosed) return
+    // As in `#close`, DuckDB must not run the pending work on this thread.
+    if (this.#instance.slots) this.#connection.interrupt()
+    result.closeSync()
   }
 
   /** Steps run on this thread, where DuckDB would wait forever for the event loop to call a function. */
@@ -407,7 +417,7 @@ async function lockedInstance(
   })
   const connection = await duckdb.connect()
   await connection.run(
-    `SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
+    `${DIALECT_MACROS}; SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
       `SET GLOBAL partitioned_write_max_open_files = 512; SET GLOBAL Calendar = 'gregorian'; ` +
       `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )

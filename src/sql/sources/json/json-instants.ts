@@ -2,15 +2,15 @@ import { TIMESTAMP, TIMESTAMPTZ } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
-import { matches } from '../inference/value-checks.ts'
+import { matches, parsed } from '../inference/value-checks.ts'
 
 const TIME = String.raw`[1-9]\d{3}-\d\d-\d\d[ T]\d\d:\d\d(?::\d\d(?:\.\d+)?)?`
 const ZONE = String.raw`(?:Z|[+-]\d\d(?::?\d\d)?)`
 const MIDNIGHT = String.raw`.{11}[0:.]+(?:Z|[+-][0:]+)`
 
 /**
- * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader drops
- * the zone.
+ * Gives the type TIMESTAMPTZ to times of which any has `Z` or an offset, as the CSV sniffer does. DuckDB's JSON reader does
+ * so only if all have the same spelling.
  * @returns those whose sample has only midnights in UTC, as which JSON holds the `Date` of a DATE
  */
 export async function inferInstants(
@@ -18,7 +18,7 @@ export async function inferInstants(
   database: Database,
 ): Promise<InferredColumn[]> {
   const classify = (_: InferredColumn, text: string): string =>
-    `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR TRY_CAST(${text} AS TIMESTAMP) IS NULL THEN 'text' ` +
+    `CASE WHEN NOT ${matches(text, `${TIME}${ZONE}?`)} OR ${parsed({ type: TIMESTAMP }, text)} IS NULL THEN 'text' ` +
     `WHEN ${matches(text, TIME)} THEN 'local' WHEN ${matches(text, MIDNIGHT)} THEN 'day' ELSE 'instant' END`
   const candidates = inferredColumns.filter(({ type }) => isSameType(type, TIMESTAMP) || type.kind === 'text')
   const days: InferredColumn[] = []

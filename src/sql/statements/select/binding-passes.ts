@@ -15,6 +15,7 @@ import { checkLateralAliases } from '../../parser/lateral-aliases.ts'
 import { rewriteListParameters } from '../../parser/list-parameters.ts'
 import { nameUnpackedColumns } from '../../parser/unpacked-columns.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
+import { restoreDialect } from '../../parser/restored-dialect.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
 import { forTry } from '../../planner/for-try.ts'
 import { fenceGrowingConditions } from '../../planner/pushed-conditions.ts'
@@ -43,6 +44,7 @@ type BindingPass = (query: DeclaredQuery) => Promise<void> | void
 export const BEFORE_BINDING: readonly BindingPass[] = [
   ({ tree, schemas }) => checkLateralAliases(tree, [...schemas.values()].flat()),
   ({ tree, binder }) => nameUnpackedColumns(tree, binder),
+  async ({ tree, binder }) => void (await restoreDialect(tree, binder)),
   pinClocks,
   useTwinsInTry,
   // These ask DuckDB for types, so all else must bind by now.
