@@ -10,3 +10,4 @@ export { createLocal, type LocalDatasets, type LocalOptions } from './api/local-
 export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
 export { withLists } from './duckdb/sql-types.ts'
 export { fitsTable } from './duckdb/exchange-types.ts'
+export { hasFormerSql, repeatableShuffles } from './upgrade/former-plans.ts'

@@ -245,7 +245,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { meanings: '*' },
     { sources: '*' },
     { planner: '*', delta: '*' },
-    { udf: '*', lineage: 'flows query-lineage scope' },
+    { udf: '*', lineage: 'flows query-lineage scope', upgrade: '*' },
     { parser: '*' },
     { conversions: '*' },
     { duckdb: '*' },

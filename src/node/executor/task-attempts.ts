@@ -3,6 +3,7 @@ import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.t
 import {
   attemptKey,
   decodePlan,
+  DUCKDB_PACKAGE,
   type EndedOutcome,
   type PartitionOf,
   type runTasks,
@@ -10,6 +11,7 @@ import {
   type TaskId,
   type TaskInput,
 } from '../../rdd/index.ts'
+import { hasFormerSql } from '../../sql/index.ts'
 import type { Broadcasts, SharedBroadcast } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
@@ -58,7 +60,7 @@ export class TaskAttempts {
   /** The attempts that were accepted and have not ended, oldest first. */
   readonly #active = new Map<string, Attempt>()
   /** Workers trust the plans that they are given. */
-  readonly #checkedPlans = new WeakSet<Uint8Array>()
+  readonly #checkedPlans = new WeakMap<Uint8Array, { hasFormerSql: boolean }>()
 
   constructor(parts: TaskAttemptsParts) {
     this.#parts = parts
@@ -111,7 +113,7 @@ export class TaskAttempts {
       if (head.isOnlyExecutor === true) task.isOnlyExecutor = true
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
       const prefetched = prefetch && this.#prefetch(locations, prefetch)
-      void this.#run(job, attempt, task, plan, head.output).finally(() => prefetched?.[Symbol.dispose]())
+      void this.#run(job, attempt, task, plan, head).finally(() => prefetched?.[Symbol.dispose]())
     }
   }
 
@@ -150,14 +152,16 @@ export class TaskAttempts {
     attempt: Attempt,
     task: RunningTask,
     plan: Uint8Array,
-    shuffle?: string,
+    { output: shuffle, writesFormerShuffles }: z.infer<typeof runTasks.request>,
   ): Promise<void> {
     const { output, cached, outcomes, reports, pool } = this.#parts
     const { jobId, input } = task
     const mainThreadLoad = measureMainThreadLoad()
     let ended: EndedOutcome
     try {
-      this.#check(plan)
+      // The peers of 0.8.0 may lack a task's resources.
+      const mayLeave = shuffle !== undefined && task.resources === undefined && !writesFormerShuffles
+      if (this.#check(plan).hasFormerSql && mayLeave) throw leftToFormerPeers()
       const values = await unlessInterrupted(attempt, this.#prepare(job, task))
       const outcome: PoolOutcome = this.#isCancelled(task)
         ? { type: 'failed', error: toWire(new ShoalError('CANCELLED', { what: `a task of ${jobId}` })) }
@@ -188,10 +192,10 @@ export class TaskAttempts {
   }
 
   /** @throws BAD_MESSAGE */
-  #check(plan: Uint8Array): void {
-    if (this.#checkedPlans.has(plan)) return
-    decodePlan(plan)
-    this.#checkedPlans.add(plan)
+  #check(plan: Uint8Array): { hasFormerSql: boolean } {
+    return this.#checkedPlans.getOrInsertComputed(plan, () => ({
+      hasFormerSql: hasFormerSql(decodePlan(plan)),
+    }))
   }
 
   async #prepare(job: ExecutorJob, task: RunningTask): Promise<SharedBroadcast[]> {
@@ -266,4 +270,12 @@ function keyOf(jobId: string, id: TaskId): string {
 function matcher(jobId: string, ids?: readonly TaskId[]): (jobId: string, id: TaskId) => boolean {
   const keys = ids && new Set(ids.map(attemptKey))
   return (other, id) => other === jobId && (keys?.has(attemptKey(id)) ?? true)
+}
+
+/** With this error, leaders of both releases try the other peers. */
+function leftToFormerPeers(): ShoalError {
+  const text =
+    'the query was planned with DuckDB 1.5, so its shuffles are left to the peers of Shoal 0.8.0, and none has run them: ' +
+    'upgrade those peers, or Shoal in your program'
+  return new ShoalError('PACKAGE_MISSING', { package: DUCKDB_PACKAGE, peer: '', wanted: '1.5' }, text)
 }

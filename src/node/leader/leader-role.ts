@@ -2,6 +2,7 @@ import {
   asBlockId,
   asPeerId,
   collect,
+  fromWire,
   hasCode,
   systemClock,
   toWire,
@@ -240,6 +241,10 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
       return result.ok ? undefined : result.error
     },
     readBarrier: options => meshLog.readBarrier(options),
+    mkdir: async (path, options) => {
+      const result = await meshLog.proposeDht({ type: 'mkdir', path, parents: true }, options)
+      if (!result.ok) throw fromWire(result.error)
+    },
     remove: async (path, options) => {
       const result = await meshLog.proposeDht({ type: 'rm', path, recursive: true }, options)
       if (!result.ok)

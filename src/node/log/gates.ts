@@ -10,8 +10,11 @@ export interface Gate {
   isInPlan?: (plan: Plan) => boolean
 }
 
+/** A detached job that DuckDB 1.5 has begun starts over with 2.0 only once no peer has 1.5. */
+export const DUCKDB_2: Gate = { since: 8, entry: 'rdd.start-over' }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = []
+export const GATES: readonly Gate[] = [DUCKDB_2]

@@ -4,9 +4,9 @@ import { GATES } from './gates.ts'
 /**
  * The newest version of messages and log entries that this build supports. A release raises it by one if it adds
  * something that its predecessor cannot read. Like etcd's cluster version, it takes effect once all peers support it.
- * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: 0.5.0. 5: 0.6.0. 6: 0.7.0. 7: since 0.8.0.
+ * 1: releases up to 0.2.0. 2: 0.3.0. 3: 0.4.0. 4: 0.5.0. 5: 0.6.0. 6: 0.7.0. 7: 0.8.0. 8: since 0.9.0.
  */
-export const MESH_VERSION = 7
+export const MESH_VERSION = 8
 
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
 export const MESH_VERSION_MIN = 7

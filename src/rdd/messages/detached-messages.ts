@@ -65,6 +65,8 @@ export const detachedStatus = message({
     detached: detachedTerms,
     partsDone: count,
     run: count.exactOptional(),
+    /** The last run that started over. */
+    partsRun: count.exactOptional(),
   }),
 })
 

@@ -50,6 +50,11 @@ export const runTasks = message({
     timeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
     /** With `timeoutMs`: no other executor would try a task again that exceeds it. */
     isOnlyExecutor: z.literal(true).exactOptional(),
+    /**
+     * The executor may run the map tasks of a plan of DuckDB 1.5. Otherwise it leaves them to the peers of 0.8.0: the
+     * leader would take its other bytes for other rows when an output is recomputed.
+     */
+    writesFormerShuffles: z.literal(true).exactOptional(),
     /** Name of the map outputs that the tasks make: `<session>/<fingerprint>`. */
     output: z.string().exactOptional(),
     /** Packages that the plan's closures name, checked before the first task of the job. */

@@ -33,6 +33,7 @@ export class ChangedOutputs {
     const { jobs, outputs, emit, cancelAttempts } = this.#state
     for (const job of jobs.values()) {
       const { jobId, shuffles } = job.spec
+      if (Object.values(shuffles).some(({ key, isRepeatable }) => key === shuffle && isRepeatable)) continue
       for (const { stage, tasks } of job.readersOf(shuffle)) {
         if (!job.finished) emit({ type: 'nondeterministic', jobId, stage: stage.id, shuffle })
         if (stage.sink.kind === 'result') {

@@ -51,10 +51,11 @@ export function fatalError(
     task.fullDisks.push(peer)
     return isRepeated || !executors.hasOther(new Set(task.fullDisks), task.resources) ? error : undefined
   }
-  // A peer whose DuckDB cannot run the plan leaves its SQL tasks to the others.
+  // A peer whose DuckDB cannot run the plan leaves its SQL tasks to the others. It gets one again only if none remains.
   if (error.code === 'PACKAGE_MISSING' && error.details['package'] === DUCKDB_PACKAGE) {
-    task.errors.push({ peer, error })
-    return task.errors.length >= executors.size ? error : undefined
+    if (task.refusedBy.has(peer)) return error
+    task.refusedBy.add(peer)
+    return undefined
   }
   if (error.code === 'SQL_FAILED') return error
   // The row has had the tries of a second attempt, which would pay for all other rows again.

@@ -82,6 +82,8 @@ export const jobsCommand = z.discriminatedUnion('type', [
     /** Discards the parts and their shuffle versions. Late attempts of earlier runs cannot reach the new directory. */
     startsOver: z.boolean(),
   }),
+  /** Discards the parts and the shuffle versions of a running job, as `startsOver` does. Idempotent. Since mesh version 8. */
+  z.object({ type: z.literal('start-over'), jobId: z.string().max(NAME_MAX), run: count }),
   /** Asks whether tasks of a detached job may read these shuffles. They may if it succeeds and the run is unchanged. */
   z.object({
     type: z.literal('read-shuffles'),

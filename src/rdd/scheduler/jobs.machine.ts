@@ -95,6 +95,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     if (command.type === 'resume') return this.#resume(command, context)
     if (command.type === 'read-shuffles') return this.#readShuffles(command, context)
     if (command.type === 'age-results') this.#age(context)
+    else if (command.type === 'start-over') this.#startOver(command)
     else for (const change of command.changes) this.#change(change, context)
     return { ok: true }
   }
@@ -150,6 +151,13 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
       ...(startsOver ? { partsRun: next } : shuffles?.is === 'writing' && { shuffles }),
     })
     return { ok: true }
+  }
+
+  #startOver({ jobId, run }: CommandOf<'start-over'>): void {
+    const job = this.#jobs.get(jobId)
+    if (job?.detached === undefined || job.status !== 'running' || (job.run ?? 0) !== run) return
+    job.run = job.partsRun = run + 1
+    delete job.shuffles
   }
 
   #readShuffles(command: CommandOf<'read-shuffles'>, { term }: ApplyContext): JobsResult {

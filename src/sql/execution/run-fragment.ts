@@ -14,6 +14,8 @@ import { DuckError, LONE_SURROGATE, sqlFailed, SURROGATE_ADVICE } from '../duckd
 import { renamed } from '../duckdb/sql-text.ts'
 import { defineFunctions } from '../udf/define-functions.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
+import { withFormerBuckets } from '../upgrade/former-buckets.ts'
+import { isFormerFragment } from '../upgrade/former-plans.ts'
 import type { StagedInput } from './staged-input.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
@@ -37,7 +39,7 @@ export async function* runFragment(
   signal: AbortSignal,
   functions: ReadonlyMap<string, UdfDefinition> = new Map(),
 ): AsyncGenerator<readonly unknown[], void> {
-  const fragment = parseFragment(planned)
+  let fragment = parseFragment(planned)
   const { settings } = fragment
   await using database = await Database.open({
     version: settings.version,
@@ -45,7 +47,7 @@ export async function* runFragment(
     signal,
     functions,
   })
-  const views = new InputViews(database, fragment, host, signal)
+  let views = new InputViews(database, fragment, host, signal)
   const profile = new TaskProfile(database)
   let udfs: UdfProfile[] = []
   try {
@@ -58,6 +60,10 @@ export async function* runFragment(
     if (fragment.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const warnings = (fragment.output.kind === 'file' && fragment.output.warnings) || []
     await declareWarnings(warnings, database)
+    if (isFormerFragment(fragment)) {
+      fragment = await withFormerBuckets(fragment, database)
+      views = new InputViews(database, fragment, host, signal)
+    }
     const stage = (inBatches: boolean): Promise<StagedInput[]> =>
       profile
         .time('fetchMs', () => views.create(inBatches))

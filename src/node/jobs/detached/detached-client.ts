@@ -213,14 +213,14 @@ export class DetachedClient implements Detacher {
   }
 
   async #result(jobId: string, { keep = false, ...options }: ResultOptions): Promise<unknown> {
-    const { detached, keptUntilMs } = await this.#ended(jobId, options)
+    const { detached, keptUntilMs, partsRun } = await this.#ended(jobId, options)
     const { output, partitions } = detached
     if (output.kind === 'files') return undefined
     if (keptUntilMs === undefined) throw gone(jobId)
     const rows: unknown[] = []
     try {
       for (let partition = 0; partition < partitions; partition++) {
-        const path = `${partsDirectory({ jobId })}/${partName(partition, detached.suffix)}`
+        const path = `${partsDirectory({ jobId, partsRun })}/${partName(partition, detached.suffix)}`
         const bytes = await collect(this.#files.get(path, options), Infinity)
         // Copy for alignment: a batch's numeric columns are views that must start at multiples of 8 bytes.
         if (bytes.length > 0) for (const row of decodeRows(new Uint8Array(bytes))) rows.push(row)

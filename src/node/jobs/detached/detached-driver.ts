@@ -46,10 +46,16 @@ export class DetachedDriver {
   readonly #ports: DetachedPorts
   readonly #scheduling: DetachedScheduling
   readonly #jobs: DetachedRecords
-  /** These three are keyed by run id. `DetachedView` describes them. */
+  /** These four are keyed by run id. `DetachedView` describes them. */
   readonly #adopted = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
   readonly #pendingEnds = new Map<string, JobEnd>()
+  readonly #startingOver = new Set<string>()
+  /**
+   * Runs that DuckDB 1.5 may have begun. Its shuffles never match those of 2.0, so such a job starts over once instead of
+   * failing.
+   */
+  readonly #mayStartOver = new Set<string>()
   /** Functions that abort the unfinished uploads of runs that save to S3. */
   readonly #aborters = new Map<string, () => Promise<boolean>>()
   /** Runs with parts that became durable since the last tick. They are counted a tick later, even if unreported. */
@@ -180,7 +186,11 @@ export class DetachedDriver {
     more: Pick<JobEnd, 'tasks' | 'hasMixedParts'> = {},
   ): void {
     const job = this.#jobs.jobOf(runId)
-    if (job === undefined || this.#pendingEnds.has(runId)) return
+    if (job === undefined || this.#pendingEnds.has(runId) || this.#startingOver.has(runId)) return
+    if (code === 'TASK_NONDETERMINISTIC' && this.#mayStartOver.has(runId)) {
+      this.#startingOver.add(runId)
+      return this.reconcile()
+    }
     const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
     const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
     const { thrown } = details
@@ -258,6 +268,7 @@ export class DetachedDriver {
       adopted: this.#adopted,
       complete: this.#complete,
       pendingEnds: this.#pendingEnds,
+      startingOver: this.#startingOver,
       directories,
       hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
@@ -272,6 +283,12 @@ export class DetachedDriver {
       case 'commit':
         await this.#commit(effect, signal)
         break
+      case 'start-over': {
+        const { jobId, run = 0 } = effect.job
+        await this.#ports.mkdir(partsDirectory({ jobId, partsRun: run + 1 }), { signal })
+        await this.#ports.record({ type: 'start-over', jobId, run }, { signal })
+        break
+      }
       case 'end':
         // Abort before the end is published, or this could abort the uploads of the next save to that path.
         if (effect.end.status === 'failed' && this.#aborters.size > 0)
@@ -318,6 +335,8 @@ export class DetachedDriver {
     this.#aborters.delete(runId)
     this.#complete.delete(runId)
     this.#pendingEnds.delete(runId)
+    this.#startingOver.delete(runId)
+    this.#mayStartOver.delete(runId)
     if (!this.#adopted.delete(runId)) return
     const job = this.#jobs.recordOf(jobIdOf(runId))
     const { code = 'JOB_CANCELLED', reason: message = 'a new run takes its place' } = job ?? {}
@@ -344,7 +363,8 @@ export class DetachedDriver {
     const done = this.#jobs.partsOf(job)
     this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'scheduling a detached job')
     try {
-      this.#scheduling.adopt(job, plan, done)
+      const hasFormerSql = this.#scheduling.adopt(job, plan, done)
+      if (hasFormerSql && job.partsRun === undefined) this.#mayStartOver.add(runId)
     } catch (error) {
       this.#fail(runId, toWire(error))
     }

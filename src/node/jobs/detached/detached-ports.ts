@@ -27,6 +27,8 @@ export interface DetachedPorts {
   ): Promise<WireError | undefined>
   /** Resolves when this peer has applied all that is committed. */
   readBarrier(options: AbortOptions): Promise<void>
+  /** Creates a directory, unless it exists. */
+  mkdir(path: string, options: AbortOptions): Promise<void>
   /** Deletes a path, bypassing the trash. A missing path is not an error. */
   remove(path: string, options: AbortOptions): Promise<void>
   /** Undefined: this leader takes no submitted programs. */
@@ -41,7 +43,8 @@ export interface DetachedPorts {
 
 /** What `DetachedDriver` needs from the scheduler, which treats each run as a separate job with the id `runIdOf`. */
 export interface DetachedScheduling {
-  adopt(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
+  /** @returns whether the plan has SQL of DuckDB 1.5 */
+  adopt(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): boolean
   accept(runId: string, partitions: readonly number[]): void
   /** @param error absent when the job is done */
   forget(runId: string, error?: WireError): void

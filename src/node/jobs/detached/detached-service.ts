@@ -38,6 +38,7 @@ export function serveDetachedStatus(parts: {
       ...(thrown !== undefined && { thrown }),
       ...(keptUntilMs !== undefined && { keptUntilMs }),
       ...(run !== undefined && { run }),
+      ...(job.partsRun !== undefined && { partsRun: job.partsRun }),
     }
   })
 

@@ -74,6 +74,7 @@ function nameOf(effect: DetachedEffect): string {
   switch (effect.type) {
     case 'adopt':
     case 'commit':
+    case 'start-over':
       return `${effect.type} ${runIdOf(effect.job)}`
     case 'end':
       return `end ${effect.end.jobId}`

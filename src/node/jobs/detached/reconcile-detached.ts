@@ -27,6 +27,8 @@ export interface DetachedView {
   complete: ReadonlyMap<string, { tasks: number; retried: number }>
   /** Ends of runs that this leader has decided on, and that are not in the log yet. */
   pendingEnds: ReadonlyMap<string, JobEnd>
+  /** The adopted runs whose job is to start over. */
+  startingOver: ReadonlySet<string>
   /** The directories below `/.jobs`. */
   directories: readonly { name: string; modifiedMs: number }[]
   /** The directories of submitted programs: those still in use (`claimed`), and those of past runs (`known`). */
@@ -43,6 +45,8 @@ export type DetachedEffect =
   | { type: 'adopt'; job: JobRecord }
   /** Make the output visible. An earlier leader may have done so already. */
   | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
+  /** Discard its parts, and compute all of them in another run. */
+  | { type: 'start-over'; job: JobRecord }
   | { type: 'end'; end: JobEnd }
   | { type: 'forget'; runId: string }
   /** The parts of a failed save are gone, so nothing is left to resume. */
@@ -109,6 +113,7 @@ function effectsOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
   const runId = runIdOf(job)
   const pendingEnd = view.pendingEnds.get(runId)
   if (pendingEnd !== undefined) return [{ type: 'end', end: pendingEnd }]
+  if (view.startingOver.has(runId)) return [{ type: 'start-over', job }]
   const totals = view.complete.get(runId)
   const saves = detached?.output.kind === 'files'
   if (!view.hasParts(job)) {

@@ -6,6 +6,7 @@ import {
   type SchedulerEvent,
   sessionOf,
 } from '../../../rdd/index.ts'
+import { hasFormerSql } from '../../../sql/index.ts'
 import { DetachedDriver } from '../detached/detached-driver.ts'
 import type { DetachedPorts, DetachedScheduling } from '../detached/detached-ports.ts'
 import type { RunHistory } from '../detached/run-history.ts'
@@ -35,6 +36,7 @@ export function driveDetached(ports: DetachedPorts, leader: Leader): DetachedDri
         done.length > 0 || record.run !== undefined || record.startedMs < (leader.ports.former?.heardMs ?? 0)
       leader.events.announce(job, hasBegun)
       leader.schedule(job.spec, inherited.delete(job.spec.jobId))
+      return hasFormerSql(job.plan)
     },
     accept: (jobId, partitions) =>
       leader.step([{ type: 'result-accepted', jobId, partitions: [...partitions] }]),

@@ -6,6 +6,7 @@ import {
   type JobSpec,
   type Plan,
 } from '../../../rdd/index.ts'
+import { repeatableShuffles } from '../../../sql/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 
@@ -25,6 +26,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
   const ofProgram = programBlockHolders(plan)
+  const repeatable = repeatableShuffles(plan)
   const shuffles: JobSpec['shuffles'] = {}
   const preferred: JobSpec['preferred'] = {}
   const cachedAt: JobSpec['cachedAt'] = {}
@@ -33,7 +35,11 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   for (const stage of stages) {
     if (stage.sink.kind === 'shuffle') {
       const key = `${session}/${plan.nodes[stage.sink.node]!.fingerprint}`
-      shuffles[stage.sink.node] = { key, maps: stage.partitions.length }
+      shuffles[stage.sink.node] = {
+        key,
+        maps: stage.partitions.length,
+        ...(repeatable.has(stage.sink.node) && { isRepeatable: true }),
+      }
     }
     const preferredHere: Record<number, string[]> = (preferred[stage.id] = {})
     const cachedHere: Record<number, string[]> = (cachedAt[stage.id] = {})

@@ -55,14 +55,17 @@ export class SchedulerBackend {
   }
 
   stepGate(job: ActiveJob, event: GateEvent): void {
-    const { jobId } = job.spec
     for (const effect of job.gate?.step(event) ?? []) {
-      if (effect.type !== 'ask-log') this.#sendCommand(effect)
-      else
-        void this.#ports.admit(jobId, effect.reads).then(isAdmitted => {
-          if (isAdmitted && this.#ports.jobs.get(jobId) === job) this.stepGate(job, { type: 'admitted' })
-        })
+      if (effect.type === 'ask-log') void this.#askLog(job, effect.reads)
+      else this.#sendCommand(effect)
     }
+  }
+
+  async #askLog(job: ActiveJob, reads: ShuffleReads): Promise<void> {
+    const { jobId, shuffles } = job.spec
+    const compared = reads.shuffles.filter(({ node }) => shuffles[node]?.isRepeatable !== true)
+    const isAdmitted = await this.#ports.admit(jobId, { ...reads, shuffles: compared })
+    if (isAdmitted && this.#ports.jobs.get(jobId) === job) this.stepGate(job, { type: 'admitted' })
   }
 
   #sendCommand(command: TaskCommand): void {
@@ -91,6 +94,8 @@ export class SchedulerBackend {
         request.capacity = executors.capacityFor(effect.stage, peer)
       if (request.timeoutMs !== undefined && executors.capacityFor(effect.stage, peer).peers === 1)
         request.isOnlyExecutor = true
+      if (!executors.hasFormerDuckdb || Object.values(job.spec.shuffles).every(each => each.isRepeatable))
+        request.writesFormerShuffles = true
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
       job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {

@@ -49,6 +49,8 @@ export class Task {
   workersKilled: string[] = []
   /** Executors whose disk had no room for it. */
   readonly fullDisks: string[] = []
+  /** Executors whose DuckDB cannot run it. */
+  readonly refusedBy = new Set<string>()
   /** Failures that are not its own fault. `source` held a map output that it could not fetch. */
   fetchFailures: { source: string | undefined; weight: number }[] = []
   /** Temporary peers that were lost while it ran on them. */
@@ -98,12 +100,17 @@ export class Task {
   }
 
   get hasFailed(): boolean {
-    return this.errors.length + this.workersKilled.length + this.fullDisks.length > 0
+    return this.errors.length + this.workersKilled.length + this.fullDisks.length + this.refusedBy.size > 0
   }
 
   /** The executors on which it has failed, in a new array. */
   get failedOn(): string[] {
-    return [...this.errors.map(({ peer }) => peer), ...this.workersKilled, ...this.fullDisks]
+    return [
+      ...this.errors.map(({ peer }) => peer),
+      ...this.workersKilled,
+      ...this.fullDisks,
+      ...this.refusedBy,
+    ]
   }
 
   /** It outlasts temporary peers, or it kills them. Only a permanent peer can tell. */

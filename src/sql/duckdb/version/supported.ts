@@ -6,7 +6,7 @@ export const ENGINE_VERSION = minorOf(PINNED_PACKAGE_VERSION)
 
 /**
  * The minor versions whose plans a peer runs. Stored jobs and older clients have plans of every version that a release
- * has used, so none is ever removed. Their SQL must keep its meaning, and `hash()` its values, which assign rows to buckets.
+ * has used, so none is ever removed. Their SQL must keep its meaning, and their rows their buckets: see `sql/upgrade`.
  */
 export const PLAN_VERSIONS: readonly string[] = ['1.5', '2.0']
 
