@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
 import { literal } from '../../../src/sql/duckdb/sql-text.ts'
+import { DIALECT_SETTINGS } from '../../../src/sql/duckdb/version/settings.ts'
 
 /** What a query gives, with each value as DuckDB writes it. */
 export interface Answer {
@@ -27,6 +28,7 @@ export class Judge implements Disposable {
     // The client of a release imports this file for `answerOf`, and has its own DuckDB.
     const duckdb = await import('@duckdb/node-api')
     const instance = await duckdb.DuckDBInstance.create(':memory:', {
+      ...DIALECT_SETTINGS,
       threads: String(threads),
       autoinstall_known_extensions: 'false',
     })

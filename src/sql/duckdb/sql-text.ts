@@ -1,6 +1,6 @@
 import type { Scan } from '../../rdd/plan/fragment.ts'
-import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
-import { sqlName } from '../../rows/types/duckdb-types.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { castName, sqlName } from '../../rows/types/duckdb-types.ts'
 
 /** SQL quoting. Every name or string from a user or a file enters a query through these functions. */
 
@@ -36,17 +36,16 @@ export function renamed(sql: string, columns: readonly TypedColumn[]): string {
 }
 
 /** A query with these columns and no row. @param valueOf Gives an expression of a type. */
-export function noRows(
-  columns: readonly TypedColumn[],
-  valueOf = (type: DataType) => `NULL::${sqlName(type)}`,
-): string {
-  const items = columns.map(({ name, type }) => `${valueOf(type)} AS ${identifier(name)}`)
+export function noRows(columns: readonly TypedColumn[]): string {
+  const items = columns.map(({ name, type }) => `NULL::${castName(type)} AS ${identifier(name)}`)
   return `SELECT ${items.join(', ')} WHERE false`
 }
 
 /** A call of DuckDB's reader function over local files. */
 export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
-  return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
+  // DuckDB refuses a repeated option, so a later one replaces an earlier one.
+  const byName = new Map(['hive_partitioning = false', ...options].map(each => [/\w+/.exec(each)?.[0], each]))
+  return `read_${format}(${[literalList(paths), ...byName.values()].join(', ')})`
 }
 
 /** The option of a reader that names columns and types. */

@@ -5,7 +5,6 @@ import { DUCKDB_PACKAGE, type Cut } from '../../rdd/plan/fragment.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
 import { folded, identifier, literal, noRows } from '../duckdb/sql-text.ts'
-import { placeholderOf } from '../duckdb/sql-types.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { edited, type Edit } from '../parser/source-text.ts'
 import { argumentsAt, calledIn, isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
@@ -124,7 +123,7 @@ async function restoredQuery(
   // The task replaces them with the views of its inputs.
   const views = tables.map(
     ({ name, columns }) =>
-      `CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS ${noRows(columns, placeholderOf)}`,
+      `CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS ${noRows(columns)}`,
   )
   const key = [...views, sql].join(';')
   let restored = known.get(key)
