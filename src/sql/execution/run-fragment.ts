@@ -14,8 +14,7 @@ import { DuckError, LONE_SURROGATE, sqlFailed, SURROGATE_ADVICE } from '../duckd
 import { renamed } from '../duckdb/sql-text.ts'
 import { defineFunctions } from '../udf/define-functions.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
-import { withFormerBuckets } from '../upgrade/former-buckets.ts'
-import { isFormerFragment } from '../upgrade/former-plans.ts'
+import { upgradeFragment } from '../upgrade/upgrade-fragment.ts'
 import type { StagedInput } from './staged-input.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
@@ -39,31 +38,30 @@ export async function* runFragment(
   signal: AbortSignal,
   functions: ReadonlyMap<string, UdfDefinition> = new Map(),
 ): AsyncGenerator<readonly unknown[], void> {
-  let fragment = parseFragment(planned)
-  const { settings } = fragment
+  const parsed = parseFragment(planned)
+  const { settings } = parsed
   await using database = await Database.open({
     version: settings.version,
     prefix: host.native.pathPrefix,
     signal,
     functions,
   })
-  let views = new InputViews(database, fragment, host, signal)
+  let asFileError: InputViews['asFileError'] | undefined
   const profile = new TaskProfile(database)
   let udfs: UdfProfile[] = []
   try {
     const spareBytes = spareBytesIn(database.directory(), host)
-    checkFreeSpace(fragment.fetchedBytes, database.directory(), host)
+    checkFreeSpace(parsed.fetchedBytes, database.directory(), host)
     // Rounded, so that the setting rarely changes between tasks.
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
     udfs = defineFunctions(database, functions, host)
-    if (fragment.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
-    const warnings = (fragment.output.kind === 'file' && fragment.output.warnings) || []
+    if (parsed.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
+    const warnings = (parsed.output.kind === 'file' && parsed.output.warnings) || []
     await declareWarnings(warnings, database)
-    if (isFormerFragment(fragment)) {
-      fragment = await withFormerBuckets(fragment, database)
-      views = new InputViews(database, fragment, host, signal)
-    }
+    const fragment = await upgradeFragment(parsed, database)
+    const views = new InputViews(database, fragment, host, signal)
+    asFileError = error => views.asFileError(error)
     const stage = (inBatches: boolean): Promise<StagedInput[]> =>
       profile
         .time('fetchMs', () => views.create(inBatches))
@@ -92,7 +90,7 @@ export async function* runFragment(
     )
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
-    throw (await views.asFileError(error)) ?? sqlFailed(withAdvice(error.reason))
+    throw (await asFileError?.(error)) ?? sqlFailed(withAdvice(error.reason))
   } finally {
     host.addProfile?.(profile.finish(udfs))
   }

@@ -1,0 +1,19 @@
+import type { Database } from '../duckdb/database.ts'
+import type { TypedFragment } from '../duckdb/typed-plan.ts'
+import { Binder } from '../parser/binder.ts'
+import { withAliasesInText } from '../parser/names/aliases-in-text.ts'
+import { edited } from '../parser/source-text.ts'
+import { withFormerBuckets } from './former-buckets.ts'
+import { isFormerFragment } from './former-plans.ts'
+
+/**
+ * Gives a fragment that DuckDB 1.5 has planned its meaning in this version. Its text may refer to columns without an alias
+ * by 1.5's names, and a saved file takes those names. The database must have the fragment's parameters and functions.
+ * @throws PACKAGE_MISSING
+ */
+export async function upgradeFragment(fragment: TypedFragment, database: Database): Promise<TypedFragment> {
+  if (!isFormerFragment(fragment)) return fragment
+  const binder = new Binder(database, fragment.settings.functions)
+  const { sql } = await withAliasesInText(edited(fragment.sql, []), binder)
+  return await withFormerBuckets({ ...fragment, sql }, database)
+}
