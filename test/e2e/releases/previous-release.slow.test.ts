@@ -68,8 +68,9 @@ async function expectStreamed(client: Mesh, runId: string, round: string): Promi
   await waitFor(`the stream to load ${round}`, hasSettled, 180_000)
   const { status, reason } = await runOf(client, runId)
   expect(status, reason).toBe('running')
-  const rows = await client.sql('select name from streamed order by name').collect()
-  expect(rows).toEqual((await client.fs.ls('/inbox')).map(({ name }) => ({ name })))
+  // This release's SQL needs an upgraded peer.
+  const names = await client.parquet<{ name: string }>('/tables/streamed').map(({ name }) => name).collect()
+  expect(names.toSorted()).toEqual((await client.fs.ls('/inbox')).map(({ name }) => name))
 }
 
 test(
@@ -97,13 +98,16 @@ test(
     await feedStream(client, first)
     await upgradeDuringSql(mesh, first, old)
     await expectStreamed(client, streamId, 'old-leader')
+    // Only the upgraded peer can run what an upgraded peer or client plans.
+    const tuning = { wholeBytes: 0, mergeRows: 0, parts: 3 }
+    expect(await client.sql('select distinct name from streamed', { tuning }).count()).toBe(3)
 
     await feedStream(client, second)
     await upgrade.upgradeSecond()
     await expectStreamed(client, streamId, 'new-leader')
 
     await feedStream(client, last)
-    await upgrade.upgradeLast()
+    await upgradeDuringSql(mesh, last, old)
     await expectStreamed(client, streamId, 'upgraded')
     const replacement = await run(PROGRAM, mesh, 'submit', 'stream.mjs', '--replace')
     await expectStreamed(client, replacement.trim(), 'replaced')

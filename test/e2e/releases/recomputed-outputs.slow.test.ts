@@ -1,61 +1,50 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
+import { mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { connect, type Mesh } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
-import { PROGRAM } from '../../support/cli/cli-process.ts'
+import { PROGRAM, startShoal } from '../../support/cli/cli-process.ts'
+import { HELD_SHUFFLE_PROGRAM } from '../../support/releases/client-programs.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
+import { upTo } from '../../support/releases/stored-mesh.ts'
 import { PREVIOUS, run, UP, useReleases } from '../../support/releases/use-releases.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
+/** The two releases write other bytes for the same rows of a SQL shuffle, which fails no job with TASK_NONDETERMINISTIC. */
+
 const released = useReleases([PREVIOUS])
 
-const FILES = 6
-const FILE_ROWS = 6_000
-const ITEMS = 3_000
-/**
- * It shuffles joined rows, whose bytes change with the join order, which the plan's row counts decide, and with the
- * dictionaries of the writer.
- */
-const QUERY = `select distinct on (id + price * 100000) id, price
-  from '/sales/*.csv' join '/items/*.parquet' using (item)`
-/** There are more tasks than workers, so some read the shuffle only after the loss. */
-const TUNING = { wholeBytes: 0, parts: 12, mergeRows: 0, reuse: false }
+/** As in the program. */
+const ROWS = 36_000
 
-async function putTables(client: Mesh): Promise<void> {
-  for (let file = 0; file < FILES; file++) {
-    const lines = Array.from(
-      { length: FILE_ROWS },
-      (_, at) => `${file * FILE_ROWS + at},${(at * 7) % ITEMS}\n`,
-    )
-    await client.fs.put(`/sales/${file}.csv`, Buffer.from(`id,item\n${lines.join('')}`), { parents: true })
-  }
-  await client.sql(`select range as item, range % 13 as price from range(${ITEMS})`).saveAsParquet('/items')
+interface Loss {
+  query: 'ordered' | 'grouped'
+  /** The peer of the program. */
+  attached: string
+  killed: string
 }
 
-/**
- * Kills a peer while the query's last tasks run. If its map outputs were then recomputed with other bytes, the job would
- * fail with TASK_NONDETERMINISTIC.
- */
-async function expectRecomputed(client: Mesh, mesh: CliMesh, peer: string): Promise<void> {
-  const begun = join(mesh.cwd, `begun-${peer}`)
-  const resumed = join(mesh.cwd, `resumed-${peer}`)
-  const name = `without ${peer}`
-  const counted = client
-    .sql(QUERY, { tuning: TUNING })
-    .mapPartitions(rows => {
-      const all = [...rows]
-      writeFileSync(begun, '')
-      while (!existsSync(resumed)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
-      return all
-    })
-    .count({ name })
-  await Promise.race([counted, waitFor('a task of the last step', () => existsSync(begun), 180_000)])
-  mesh.kill(peer)
-  writeFileSync(resumed, '')
-  expect(await counted).toBe(FILES * FILE_ROWS)
+/** Kills a peer while the last tasks of a released client's query run. */
+async function expectRecomputed(client: Mesh, mesh: CliMesh, { query, attached, killed }: Loss) {
+  const folder = await mkdtemp(join(mesh.cwd, 'held-'))
+  const command = startShoal(['run', '--peer', attached, HELD_SHUFFLE_PROGRAM, 'collect', query, folder], {
+    cwd: mesh.cwd,
+    program: released[PREVIOUS],
+    timeoutMs: UPGRADE_TEST_MS / 3,
+  })
+  try {
+    const hasBegun = () => existsSync(join(folder, 'begun'))
+    await Promise.race([command.ended, waitFor('a task of the last step', hasBegun, 180_000)])
+    mesh.kill(killed)
+    await writeFile(join(folder, 'released'), '')
+    const ran = await command.ended
+    expect(ran, ran.stderr).toMatchObject({ code: 0 })
+  } finally {
+    command.kill('SIGKILL')
+  }
 
-  const job = (await client.jobs()).findLast(each => each.name === name)!
+  const job = (await client.jobs()).findLast(({ name }) => name === query)!
   const stages = new Set<number>()
   for await (const event of client.jobEvents(job.jobId, { follow: true }))
     if (event.type === 'task-ended' && event.outcome === 'done') stages.add(event.stage)
@@ -63,26 +52,35 @@ async function expectRecomputed(client: Mesh, mesh: CliMesh, peer: string): Prom
 }
 
 test(
-  `peers of ${PREVIOUS} and of this release recompute each other's map outputs byte for byte`,
+  `the SQL of a client of ${PREVIOUS} survives the loss of map outputs, under a leader of either release`,
   async () => {
     await using mesh = new CliMesh('recomputed-outputs')
     const old = released[PREVIOUS]
     await run(old, mesh, ...UP, '--peers', '3')
+    await run(old, mesh, 'run', HELD_SHUFFLE_PROGRAM, 'put')
     const upgrade = await RollingUpgrade.of(mesh, old)
-    const [first, , last] = upgrade.order
+    const [first, second, last] = upgrade.order
 
-    // The peer that dies is the only one of its release. It does not lead, so the checksums are remembered.
+    // The peers that die do not lead, so the checksums are remembered.
     await upgrade.upgradeFirst()
-    {
-      await using client = await connect({ from: mesh.cwd })
-      await putTables(client)
-      await expectRecomputed(client, mesh, first)
-    }
+    await using client = await connect({ from: mesh.cwd })
+    await expectRecomputed(client, mesh, { query: 'ordered', attached: first, killed: second })
     await run(PROGRAM, mesh, ...UP)
 
     await upgrade.upgradeSecond()
-    await using client = await connect({ from: mesh.cwd })
-    await expectRecomputed(client, mesh, last)
+    const folder = await mkdtemp(join(mesh.cwd, 'detached-'))
+    const jobId = await run(old, mesh, 'run', HELD_SHUFFLE_PROGRAM, 'detach', 'ordered', folder)
+    const detached = client.detachedJob<number[]>(jobId.trim())
+    await waitFor('the parts that are not held', async () => (await detached.status()).parts.done === 11, 180_000)
+    await expectRecomputed(client, mesh, { query: 'grouped', attached: first, killed: last })
+
+    // The held task ends with its peer, and its input can then be recomputed only by DuckDB 2.0.
+    await run(PROGRAM, mesh, 'down')
+    await writeFile(join(folder, 'released'), '')
+    await run(PROGRAM, mesh, ...UP)
+    await using upgraded = await connect({ from: mesh.cwd })
+    const ids = await upgraded.detachedJob<number[]>(detached.jobId).result()
+    expect(ids.toSorted((a, b) => a - b)).toEqual(upTo(ROWS))
   },
   UPGRADE_TEST_MS,
 )

@@ -5,6 +5,7 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
 import {
   expectJobs,
+  expectShuffledSql,
   expectTypedRows,
   isPruned,
   JOBS_PROGRAM,
@@ -76,13 +77,21 @@ test(
       expect(await calling.collect()).toEqual([{ n: 8 }])
       expect(await runPrunable(client)).toEqual([true, true])
     }
-    await expectRound('first', 0)
+    const expectSql = async (round: string): Promise<void> => {
+      for (const [name, program] of Object.entries({ new: PROGRAM, old }))
+        await expectShuffledSql(mesh, program, `/${round}/sql-${name}`)
+    }
+    // Clients upgrade last.
+    await expect(calling.collect()).rejects.toThrow(/planned with DuckDB 2\.0.*upgrade the peers/)
+    await expectPlainSaves(client, 'first')
+    expect(await runPrunable(client)).toEqual([true, true])
     const upgrade = await RollingUpgrade.of(mesh, old)
     const [first, , last] = upgrade.order
 
     await upgrade.upgradeFirst()
     await expectJobs(mesh, old, first, '/old-leader/old')
-    expect(await runPrunable(client)).toEqual([true, true])
+    await expectRound('old-leader', 0)
+    await expectSql('old-leader')
     const profiled = ['run', '--peer', first, '--profile', 'profiles', JOBS_PROGRAM, '/profiled']
     expect(await shoal(profiled, { cwd: mesh.cwd, timeoutMs: 180_000 })).toMatchObject({
       code: 0,
@@ -92,12 +101,14 @@ test(
     await upgrade.upgradeSecond()
     await expectJobs(mesh, PROGRAM, last, '/new-leader/new')
     await expectRound('new-leader', 1)
+    await expectSql('new-leader')
     // The plans of a long loop omit lineage, which peers of both releases must understand.
     const state = await iteratedWithActions(initialState(client), SHUFFLED_STEPS.union)
     expect(await sortedPairs(state)).toEqual(expectedPairs())
 
     await upgradeDuringSql(mesh, last, PROGRAM)
     await expectRound('upgraded', 1)
+    await expectShuffledSql(mesh, old, '/upgraded/sql-old')
   },
   UPGRADE_TEST_MS,
 )

@@ -16,6 +16,8 @@ import { restart, run } from './use-releases.ts'
 const fixture = (path: string): string =>
   fileURLToPath(new URL(`../../fixtures/upgrade-programs/${path}`, import.meta.url))
 export const JOBS_PROGRAM = fixture('jobs.mjs')
+export const HELD_SHUFFLE_PROGRAM = fixture('held-shuffle.mjs')
+const SHUFFLED_SQL_PROGRAM = fixture('shuffled-sql.mjs')
 const SPANNING_PROGRAM = fixture('spanning.mjs')
 const ROWS_PROGRAM = fixture('rows.mjs')
 const HELD_SQL_PROGRAM = fixture('held-sql.mjs')
@@ -69,6 +71,11 @@ export async function expectJobs(
   directory: string,
 ): Promise<void> {
   expect(await run(program, mesh, 'run', '--peer', peer, JOBS_PROGRAM, directory), directory).toBe('done\n')
+}
+
+/** Shuffles by keys that DuckDB 1.5 and 2.0 hash differently, and reads columns that they name differently. */
+export async function expectShuffledSql(mesh: CliMesh, program: string, directory: string): Promise<void> {
+  expect(await run(program, mesh, 'run', SHUFFLED_SQL_PROGRAM, directory), directory).toBe('done\n')
 }
 
 /** Typed saves, table changes and deletion vectors. It needs `putInputs`. */

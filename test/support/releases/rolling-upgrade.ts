@@ -38,10 +38,6 @@ export class RollingUpgrade {
     // Restarting the old leader transfers leadership to an upgraded peer.
     if ((await leaderOf(this.#mesh)) === last) await restart(this.#mesh, last, this.#old)
   }
-
-  async upgradeLast(): Promise<void> {
-    await restart(this.#mesh, this.order[2], PROGRAM)
-  }
 }
 
 async function leaderOf({ cwd }: CliMesh): Promise<string> {
