@@ -28,6 +28,7 @@ class World {
   readonly renewed: string[][] = []
   readonly forgotten: string[] = []
   epochMs = 1_000
+  hasFormerSql = false
   /** Executed, but the reply is lost, as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
   /** Not executed, as when there is no leader. */
@@ -114,6 +115,7 @@ class World {
             return result.ok ? undefined : result.error
           }),
         readBarrier: () => ask('barrier', () => this.catchUp()),
+        mkdir: path => ask('mkdir', () => void this.apply({ type: 'mkdir', path, parents: true })),
         remove: path => ask('remove', () => void this.apply({ type: 'rm', path, recursive: true })),
         epochMs: () => this.epochMs,
         log: silentLogger,
@@ -122,6 +124,7 @@ class World {
         adopt: ({ jobId }, _plan, done) => {
           this.taken.push({ jobId, done: [...done] })
           if (done.length === 2) driver.completed(jobId, { tasks: 2, retried: 0 })
+          return this.hasFormerSql
         },
         accept: (_jobId, partitions) => this.accepted.push([...partitions]),
         forget: jobId => this.forgotten.push(jobId),
@@ -168,6 +171,27 @@ describe('a detached job', () => {
     driver.tick(500)
     expect(world.accepted).toEqual([[0, 1]])
     expect(world.renewed).toEqual([['a/1']])
+  })
+
+  test('with SQL of DuckDB 1.5 starts over without its parts when a shuffle changes, but only once', async () => {
+    world.hasFormerSql = true
+    world.prepare('a/1')
+    world.finishPart('a/1', 1)
+    world.detach('a/1')
+    const driver = world.driver()
+    const reads = (version: number) => ({ shuffles: [{ node: 1, version }], writesParts: true })
+    driver.reconcile()
+    await vi.waitFor(() => expect(world.taken).toHaveLength(1), WAIT)
+    expect(await driver.admit('a/1', 1, reads(15))).toBe(true)
+    // The log refuses the entry until all peers are upgraded.
+    let refusals = 0
+    world.refuses = what => what === 'start-over' && refusals++ === 0
+    expect(await driver.admit('a/1', 1, reads(20))).toBe(false)
+    await vi.waitFor(() => expect(world.taken.map(({ done }) => done)).toEqual([[1], []]), WAIT)
+    expect(await driver.admit('a_1/1', 1, reads(20))).toBe(true)
+
+    expect(await driver.admit('a_1/1', 1, reads(21))).toBe(false)
+    await statusIs('a/1', 'failed')
   })
 
   test.each(['commit', 'jobs', 'both'])(

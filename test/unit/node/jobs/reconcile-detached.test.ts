@@ -32,6 +32,7 @@ function view(fields: Partial<DetachedView>): DetachedView {
     adopted: new Set(),
     complete: new Map(),
     pendingEnds: new Map(),
+    startingOver: new Set(),
     directories: [],
     hasParts: () => true,
     orphanMs: 100,
