@@ -1,13 +1,11 @@
-import { z } from 'zod'
-import { literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
+import { boundCallsIn } from './bound-calls.ts'
 import { Functions } from './functions.ts'
 import {
   expressionsIn,
   fromsIn,
   mentionsKind,
   queriesIn,
-  walk,
   type From,
   type FunctionCall,
   type Query,
@@ -38,9 +36,6 @@ const ORDER_FREE = new Set([
 const SUMS = new Set(['sum', 'avg', 'mean'])
 /** Window functions that give tied rows the same value. */
 const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume_dist'])
-
-/** A call in a bound plan. */
-const boundCall = z.object({ qname: z.object({ path: z.array(z.string()) }), arguments: z.unknown() })
 
 /**
  * Whether a query provably returns the same rows for the same tables, regardless of input order. `pinCurrentTime` must
@@ -110,15 +105,6 @@ function seesTies(window: WindowCall): boolean {
 
 /** Only the bound plan has the types of arguments. */
 async function sumsAreExact(query: Query, binder: Binder): Promise<boolean> {
-  const sql = `SELECT json_serialize_plan(${literal(await binder.print(query))})`
-  const [row] = await binder.database.rows<[string]>(sql)
-  if (!row![0].startsWith('{"error":false')) return false
-  let areExact = true
-  // NaN and Infinity are not valid JSON.
-  walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
-    const call = 'qname' in node ? boundCall.safeParse(node).data : undefined
-    if (call !== undefined && SUMS.has(call.qname.path.at(-1) ?? ''))
-      areExact &&= !mentionsKind(call.arguments, 'float')
-  })
-  return areExact
+  const calls = await boundCallsIn(await binder.print(query), binder.database)
+  return calls?.every(({ name, signature }) => !SUMS.has(name) || !mentionsKind(signature, 'float')) ?? false
 }

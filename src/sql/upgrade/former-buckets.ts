@@ -1,14 +1,14 @@
 import { LRUCache } from 'lru-cache'
-import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import { DUCKDB_PACKAGE, type Cut } from '../../rdd/plan/fragment.ts'
-import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { containsKind, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
-import { folded, identifier, literal, noRows } from '../duckdb/sql-text.ts'
+import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
+import { boundCallsIn, type BoundCall } from '../parser/bound-calls.ts'
 import { edited, type Edit } from '../parser/source-text.ts'
 import { argumentsAt, calledIn, isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
-import { mentionsKind, walk } from '../parser/tree.ts'
+import { mentionsKind } from '../parser/tree.ts'
 
 /**
  * Makes a plan of DuckDB 1.5 put each row into the bucket or range in which 1.5 puts it. The plan lists the buckets that
@@ -54,14 +54,6 @@ const FORMER_HASHED = applying(
   UNMIXED,
   SHIFTED,
 )
-
-/** A call in a bound plan. Its location is counted in bytes. */
-const boundCall = z.object({
-  qname: z.object({ path: z.array(z.string()) }),
-  query_location: z.number(),
-  children: z.array(z.looseObject({ return_type: z.looseObject({ id: z.string() }) })),
-})
-type BoundCall = z.infer<typeof boundCall>
 
 /** All tasks of a step have the same texts. The size is counted in characters. */
 const known = new LRUCache<string, string>({
@@ -122,15 +114,19 @@ async function restoredQuery(
   if (!calledIn(sql).some(name => name === 'hash' || name === 'normalized_interval')) return sql
   // The task replaces them with the views of its inputs.
   const views = tables.map(
-    ({ name, columns }) =>
-      `CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS ${noRows(columns)}`,
+    ({ name, columns }) => `CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS ${noRows(columns)}`,
   )
   const key = [...views, sql].join(';')
   let restored = known.get(key)
   if (restored === undefined) {
     for (const view of views) await database.run(view)
     const tokens = tokensOf(sql)
-    const edits = (await boundHashes(sql, database)).flatMap(call => hashEdits(call, sql, tokens))
+    const calls = await boundCallsIn(sql, database)
+    const types = tables.flatMap(({ columns }) => columns.map(({ type }) => type))
+    if (calls === undefined && types.some(type => containsKind(type, 'interval', ...REFUSED_KINDS)))
+      throw hashesDifferently('some of its columns')
+    const hashes = calls?.filter(({ name }) => name === 'hash') ?? []
+    const edits = hashes.flatMap(call => hashEdits(call, sql, tokens))
     // DuckDB may bind a call several times.
     const distinct = new Map(edits.map(edit => [edit.start, edit])).values()
     restored = edited(sql, [...distinct, ...normalizationEdits(tokens)]).sql
@@ -139,30 +135,18 @@ async function restoredQuery(
   return restored
 }
 
-/** Only the bound plan has the types of arguments. A query without one is invalid, or is a PIVOT that runs as one task. */
-async function boundHashes(sql: string, database: Database): Promise<BoundCall[]> {
-  const [row] = await database.rows<[string]>(`SELECT json_serialize_plan(${literal(sql)})`)
-  const calls: BoundCall[] = []
-  // NaN and Infinity are not valid JSON.
-  walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
-    const call = 'qname' in node ? boundCall.safeParse(node).data : undefined
-    if (call?.qname.path.at(-1) === 'hash') calls.push(call)
-  })
-  return calls
-}
-
 /** @throws PACKAGE_MISSING */
-function hashEdits({ query_location, children }: BoundCall, sql: string, tokens: readonly Token[]): Edit[] {
-  const refused = REFUSED_KINDS.find(kind => mentionsKind(children, kind))
+function hashEdits({ location, operands }: BoundCall, sql: string, tokens: readonly Token[]): Edit[] {
+  const refused = REFUSED_KINDS.find(kind => mentionsKind(operands, kind))
   if (refused !== undefined) throw hashesDifferently(`${refused.toUpperCase()} values`)
-  if (!children.some(({ return_type }) => mentionsKind(return_type, 'interval'))) return []
-  const start = Buffer.from(sql).toString('utf8', 0, Math.min(query_location, Buffer.byteLength(sql))).length
+  if (!operands.some(({ return_type }) => mentionsKind(return_type, 'interval'))) return []
+  const start = Buffer.from(sql).toString('utf8', 0, Math.min(location, Buffer.byteLength(sql))).length
   const at = tokens.findIndex(token => token.start === start)
   const items = isCallAt(tokens, at, 'hash') ? argumentsAt(tokens, at + 1).items : []
-  const areWritten = items.length === children.length && !items.flat().some(token => isWord(token, 'columns'))
-  return children.flatMap(({ return_type }, index) => {
+  const areWritten = items.length === operands.length && !items.flat().some(token => isWord(token, 'columns'))
+  return operands.flatMap(({ return_type }, index) => {
     if (!mentionsKind(return_type, 'interval')) return []
-    if (return_type.id !== 'INTERVAL' || !areWritten) throw hashesDifferently('intervals among other values')
+    if (return_type?.id !== 'INTERVAL' || !areWritten) throw hashesDifferently('intervals among other values')
     return wrapping(items[index]!, FORMER_HASHED)
   })
 }

@@ -69,7 +69,10 @@ async function expectStreamed(client: Mesh, runId: string, round: string): Promi
   const { status, reason } = await runOf(client, runId)
   expect(status, reason).toBe('running')
   // This release's SQL needs an upgraded peer.
-  const names = await client.parquet<{ name: string }>('/tables/streamed').map(({ name }) => name).collect()
+  const names = await client
+    .parquet<{ name: string }>('/tables/streamed')
+    .map(({ name }) => name)
+    .collect()
   expect(names.toSorted()).toEqual((await client.fs.ls('/inbox')).map(({ name }) => name))
 }
 

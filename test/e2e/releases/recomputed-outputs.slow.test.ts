@@ -3,6 +3,7 @@ import { mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { connect, type Mesh } from '../../../src/index.ts'
+import { partsDirectory } from '../../../src/rdd/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, startShoal } from '../../support/cli/cli-process.ts'
 import { HELD_SHUFFLE_PROGRAM } from '../../support/releases/client-programs.ts'
@@ -71,7 +72,11 @@ test(
     const folder = await mkdtemp(join(mesh.cwd, 'detached-'))
     const jobId = await run(old, mesh, 'run', HELD_SHUFFLE_PROGRAM, 'detach', 'ordered', folder)
     const detached = client.detachedJob<number[]>(jobId.trim())
-    await waitFor('the parts that are not held', async () => (await detached.status()).parts.done === 11, 180_000)
+    await waitFor(
+      'the parts that are not held',
+      async () => (await detached.status()).parts.done === 11,
+      180_000,
+    )
     await expectRecomputed(client, mesh, { query: 'grouped', attached: first, killed: last })
 
     // The held task ends with its peer, and its input can then be recomputed only by DuckDB 2.0.
@@ -79,8 +84,10 @@ test(
     await writeFile(join(folder, 'released'), '')
     await run(PROGRAM, mesh, ...UP)
     await using upgraded = await connect({ from: mesh.cwd })
-    const ids = await upgraded.detachedJob<number[]>(detached.jobId).result()
+    const ids = await upgraded.detachedJob<number[]>(detached.jobId).result({ keep: true })
     expect(ids.toSorted((a, b) => a - b)).toEqual(upTo(ROWS))
+    const startedOver = partsDirectory({ jobId: detached.jobId, partsRun: 1 })
+    expect(await upgraded.fs.ls(startedOver)).toHaveLength(12)
   },
   UPGRADE_TEST_MS,
 )

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
-const OTHER_VERSION = '2.0.0'
+const OTHER_VERSION = '1.5.6'
 const SHOAL = JSON.stringify(new URL('../../../src/index.ts', import.meta.url))
 const PROGRAM = `
   import { version } from '@duckdb/node-api'

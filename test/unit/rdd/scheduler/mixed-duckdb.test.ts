@@ -1,7 +1,16 @@
 import { expect, test } from 'vitest'
 import { DUCKDB_PACKAGE } from '../../../../src/rdd/plan/fragment.ts'
 import type { EndedOutcome } from '../../../../src/rdd/scheduler/scheduler-types.ts'
-import { failureOf, jobOf, mapOutputOf, resultOf, Scene, starts, typesOf, userError } from './scheduler-support.ts'
+import {
+  failureOf,
+  jobOf,
+  mapOutputOf,
+  resultOf,
+  Scene,
+  starts,
+  typesOf,
+  userError,
+} from './scheduler-support.ts'
 
 const PEERS = { a: 1, b: 1, c: 1, d: 1, e: 1, f: 1 }
 const REFUSED: EndedOutcome = {

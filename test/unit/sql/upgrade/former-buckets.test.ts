@@ -13,7 +13,9 @@ test('intervals get the hashes and the normal form that DuckDB 1.5.6 gives them'
   await using mesh = createLocal()
   using _former = runAsFormer()
   const rows = await mesh
-    .sql(`select 'é', hash(v), hash(hash(v, 7)), hash(7, v), normalized_interval(v)::text from ${INTERVALS} order by i`)
+    .sql(
+      `select 'é', hash(v), hash(hash(v, 7)), hash(7, v), normalized_interval(v)::text from ${INTERVALS} order by i`,
+    )
     .collect()
   expect(rows.map(row => Object.values(row).slice(1))).toEqual([
     [6272328152187088534n, 604171685940657781n, 10328456131937186481n, '-00:00:01'],

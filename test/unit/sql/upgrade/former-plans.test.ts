@@ -6,7 +6,10 @@ import { WAYS } from '../../../support/sql/ways.ts'
 import { runAsFormer } from './as-former.ts'
 
 const mesh = createLocal()
-const options = { tuning: { ...WAYS['by key'], reuse: false }, functions: { same: udf('BIGINT', n => n) } }
+const options = {
+  tuning: { ...WAYS['by key'], taskBytes: 200, reuse: false },
+  functions: { same: udf('BIGINT', n => n) },
+}
 
 beforeAll(() =>
   mesh.execute(`create table t partitioned by (part) as
