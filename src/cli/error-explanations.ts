@@ -287,7 +287,7 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Check the elements in flight that the message names, or use smaller partitions or a longer timeout.',
   ),
   TASK_NONDETERMINISTIC: explain(
-    'A lost map output was recomputed with different content, after results had been derived from the original. Usually a function uses random numbers or the time.',
+    'A lost map output was recomputed with different content, after results had been derived from the original. Usually a function uses random numbers or the time. A query of 0.8.0 may also end so when the last peer of that release stops.',
     'Make the functions deterministic, or call `checkpoint()` before the shuffle.',
     'Yes.',
   ),

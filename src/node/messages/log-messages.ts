@@ -199,7 +199,7 @@ const jobRecord = documented({
   detached: detachedTerms.optional(),
   /** When the result, or the parts of a resumable save, expire, in epoch milliseconds. */
   keptUntilMs: z.number().optional(),
-  /** For a resumed save, the last resumption that had to start over. */
+  /** For a detached job, the last run that had to start over. */
   partsRun: z.number().optional(),
   /** Set for a run of a submitted program, which is listed like a job. */
   submitted: submitted.optional(),

@@ -93,7 +93,7 @@ export interface DetachedStatus {
   endedMs?: number
   /** Why it failed or was cancelled. */
   reason?: string
-  /** How many partitions are finished, and how many there are. A finished one is durable, and is never recomputed. */
+  /** How many partitions are finished, and how many there are. A finished one is durable, and is recomputed only if an upgrade of DuckDB makes the job start over. */
   parts: { done: number; of: number }
   /** The output directory of a save. */
   path?: string

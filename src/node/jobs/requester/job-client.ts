@@ -33,6 +33,7 @@ import {
   type SharedAtRequester,
   type TaskOutput,
 } from '../../../rdd/client.ts'
+import { retryRefused } from './retry-refused.ts'
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
@@ -165,7 +166,11 @@ export class JobClient implements JobRunner {
     return { [Symbol.dispose]: () => this.#listeners.delete(listener) }
   }
 
-  async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
+  run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
+    return retryRefused(plan, options, (...job) => this.#runJob(...job))
+  }
+
+  async *#runJob(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
