@@ -5,6 +5,7 @@ import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 /** Until disposal, local jobs run as plans of DuckDB 1.5. `plans` collects them. */
 export function runAsFormer(): Disposable & { plans: Plan[] } {
   const plans: Plan[] = []
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with the runner.
   const { run } = LocalRunner.prototype
   const spy = vi.spyOn(LocalRunner.prototype, 'run').mockImplementation(function (plan, options) {
     const nodes = plan.nodes.map(node => {
