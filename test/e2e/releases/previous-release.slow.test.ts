@@ -10,7 +10,7 @@ import { runOf } from '../../support/cli/submit-project.ts'
 import { SPANNING_SUMS, startSpanningJob, upgradeDuringSql } from '../../support/releases/client-programs.ts'
 import { describeRecordedMesh } from '../../support/releases/recorded-mesh.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
-import { PREVIOUS, run, UP, useReleases } from '../../support/releases/use-releases.ts'
+import { PREVIOUS, restart, run, UP, useReleases } from '../../support/releases/use-releases.ts'
 import { runs } from '../../support/seeds.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -106,7 +106,11 @@ test(
     expect(await client.sql('select distinct name from streamed', { tuning }).count()).toBe(3)
 
     await feedStream(client, second)
-    await upgrade.upgradeSecond()
+    await restart(mesh, second, PROGRAM)
+    // Programs avoid the leader, so an upgraded peer now plans the stream's SQL.
+    await expectStreamed(client, streamId, 'upgraded-planner')
+    expect([first, second]).toContain((await runOf(client, streamId)).peerName)
+    await upgrade.transferLeadership()
     await expectStreamed(client, streamId, 'new-leader')
 
     await feedStream(client, last)

@@ -66,9 +66,9 @@ test(
     await upgrade.upgradeFirst()
     await using client = await connect({ from: mesh.cwd })
     await expectRecomputed(client, mesh, { query: 'ordered', attached: first, killed: second })
-    await run(PROGRAM, mesh, ...UP)
 
-    await upgrade.upgradeSecond()
+    await run(PROGRAM, mesh, ...UP)
+    await upgrade.transferLeadership()
     const folder = await mkdtemp(join(mesh.cwd, 'detached-'))
     const jobId = await run(old, mesh, 'run', HELD_SHUFFLE_PROGRAM, 'detach', 'ordered', folder)
     const detached = client.detachedJob<number[]>(jobId.trim())

@@ -33,9 +33,13 @@ export class RollingUpgrade {
 
   /** Upgrades the other follower, and lets an upgraded peer lead. */
   async upgradeSecond(): Promise<void> {
-    const [, second, last] = this.order
-    await restart(this.#mesh, second, PROGRAM)
-    // Restarting the old leader transfers leadership to an upgraded peer.
+    await restart(this.#mesh, this.order[1], PROGRAM)
+    await this.transferLeadership()
+  }
+
+  /** Once both followers are upgraded, a restart of the old leader lets one of them lead. */
+  async transferLeadership(): Promise<void> {
+    const last = this.order[2]
     if ((await leaderOf(this.#mesh)) === last) await restart(this.#mesh, last, this.#old)
   }
 }
