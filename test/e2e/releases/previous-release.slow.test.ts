@@ -109,7 +109,9 @@ test(
     await restart(mesh, second, PROGRAM)
     // Programs avoid the leader, so an upgraded peer now plans the stream's SQL.
     await expectStreamed(client, streamId, 'upgraded-planner')
-    expect([first, second]).toContain((await runOf(client, streamId)).peerName)
+    const host = (await runOf(client, streamId)).attempts.at(-1)!.peer
+    const { members } = await client.status()
+    expect(members.find(({ peerId }) => peerId === host)?.name).toBeOneOf([first, second])
     await upgrade.transferLeadership()
     await expectStreamed(client, streamId, 'new-leader')
 
