@@ -12,11 +12,11 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { isUtcMidnight } from '../duckdb/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
-import { hasNanoseconds, OFFSET, WORD_AFTER_TIME } from './time-casts.ts'
+import { hasIgnoredEnding, hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'
 
 /**
  * What DuckDB's casts lose without an error, how to check a value for it, and what each way of converting does about it.
- * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for the `century`.
+ * A cast that is written in SQL is not among these ways: it keeps DuckDB's result, except for `century` and `endingOfTime`.
  */
 
 /**
@@ -51,6 +51,7 @@ const CODE = /^\s*(?:0\d\d|\+\d{7,}\s*$|\d{2,}[eE]\d+\s*$|\d+_\d)/
 const FRACTION = /^\s*[+-]?\d*(?:\.\d*[1-9]|[\d.]+[eE]-)/
 const SHORT_YEAR = /^\s*\d\d?[-/\\ ]\d\d?[-/\\ ]\d/
 const TWO_DATES = /^\s*\d{4}[-/]\d\d?[-/]\d\d?\D.*\d{4}[-/]\d/
+const ZONED_DAY = /^\s*\d{4}-\d\d-\d\d ?(?:Z|[+-][\d:]+)\s*$/
 const TIME_OF_DAY = /\d[ T][0:.]*[1-9]/
 const NANOSECONDS = /\.\d{6}\d*[1-9]/
 /** The relative error allowed when casting a float to a decimal: a few ULPs. By bits. */
@@ -138,6 +139,14 @@ export const LOSSES = {
     ways: { comparison: 'refuse' },
     reasons: { comparison: 'loses all but its first date: give each date as a value of its own' },
   },
+  /** '2026-01-22 +02', as which JDBC sends a date → an error */
+  zoneOfDay: {
+    applies: fromText(to => to.kind === 'date'),
+    occurs: ({ value }) => matches(value, ZONED_DAY),
+    pattern: ZONED_DAY,
+    ways: { comparison: 'avoid' },
+    reasons: { comparison: 'cannot have a zone: give only the day' },
+  },
   /** '2026-01-22 10:00:00' → 2026-01-22 */
   timeOfText: {
     applies: fromText(to => to.kind === 'date'),
@@ -180,13 +189,13 @@ export const LOSSES = {
     reasons: { comparison: 'loses its offset: give the time in UTC' },
   },
   /** '… 10:00:00 PM' → 10:00:00. The other ways fail in `castOperand`. */
-  wordAfterTime: {
+  endingOfTime: {
     applies: fromText(to => to.kind === 'timestamp'),
-    occurs: ({ value }) => matches(value, WORD_AFTER_TIME),
-    pattern: WORD_AFTER_TIME,
+    occurs: ({ value }) => hasIgnoredEnding(value),
+    pattern: IGNORED_ENDING,
     ways: { comparison: 'refuse' },
     reasons: {
-      comparison: 'loses what follows its time: omit that, or cast the text to TIMESTAMPTZ for an instant',
+      comparison: 'would lose what follows its time: parse it with strptime(), or cast it to TIMESTAMPTZ',
     },
   },
 

@@ -13,7 +13,7 @@ import {
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../conversions/conversion.ts'
 import { LOSSES } from '../conversions/losses.ts'
-import { castOperand } from '../conversions/time-casts.ts'
+import { castOperand, hasIgnoredEnding, IGNORED_ENDING } from '../conversions/time-casts.ts'
 import { atUtc } from '../duckdb/instants.ts'
 import { FAILURE_MARK, failingCondition } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
@@ -61,7 +61,8 @@ const SHORT_YEAR_ADVICE = `has no year of four digits: give its format, as in st
  *   day = text_column   →  day = CASE WHEN ‹it has a short year› THEN ‹failure› ELSE text_column END
  *   2 = text_column     →  2 = CASE WHEN ‹it has a fraction› THEN ‹failure› ELSE text_column END
  *
- * The operand of a written cast, as in `text_column::DATE`, gets the same check for a short year.
+ * The operand of a written cast, as in `text_column::DATE`, gets the same check for a short year. A text that becomes a
+ * TIMESTAMP is also checked for an ending that the cast would ignore, such as `PM`.
  */
 export class ComparedColumns {
   readonly #query: CheckedQuery
@@ -143,12 +144,12 @@ export class ComparedColumns {
     const types = this.#types
     const operand = { part }
     const isTry = cast.class === 'CAST' && cast.try_cast
+    const isWallClock = cast.class === 'CAST' && castKind(cast) === 'timestamp'
+    const constant = types.textOf(part) ?? ''
     // `ComparedTexts` has refused the other constants that have a short year.
-    if (
-      types.valueOf(part) !== undefined &&
-      !(isTry && LOSSES.century.pattern.test(types.textOf(part) ?? ''))
-    )
-      return
+    const isMisread =
+      (isTry && LOSSES.century.pattern.test(constant)) || (isWallClock && IGNORED_ENDING.test(constant))
+    if (types.valueOf(part) !== undefined && !isMisread) return
     if (!types.lineageOf(operand).some(mayBeText)) return
     // `COLUMNS(…)` may stand for columns of several types.
     const hasStar = ownExpressions(part).some(each => each.class === 'STAR')
@@ -159,7 +160,10 @@ export class ComparedColumns {
       const failure = failingCondition(
         `${text} || ${literal(` is cast to a date, but ${SHORT_YEAR_ADVICE}`)}`,
       )
-      return `CASE WHEN ${hasShortYear(text)} THEN ${isTry ? 'NULL' : `cast_to_type(${failure}::VARCHAR, ${value})`} ELSE ${value} END`
+      const result = (failing: string): string =>
+        isTry ? 'NULL' : `cast_to_type(${failing}::VARCHAR, ${value})`
+      const ending = isWallClock ? ` WHEN ${hasIgnoredEnding(text)} THEN ${result(endingFailure(text))}` : ''
+      return `CASE WHEN ${hasShortYear(text)} THEN ${result(failure)}${ending} ELSE ${value} END`
     }
     this.#changes.push({ operand, change: x => usedInCheck(x, checked, this.#query.binder) })
   }
@@ -272,7 +276,11 @@ export async function withCheck(
       ? { occurs: hasShortYear(textIn(value, from)), reason: `a date, but ${SHORT_YEAR_ADVICE}` }
       : roundingOf(value, to)
     const failure = failingCondition(`${value} || ${literal(` is compared with ${reason}`)}`)
-    return `CASE WHEN ${occurs} THEN ${failure}::${from.kind === 'json' ? 'JSON' : 'VARCHAR'} ELSE ${value} END`
+    const type = from.kind === 'json' ? 'JSON' : 'VARCHAR'
+    const text = textIn(value, from)
+    const ending =
+      to.kind === 'timestamp' ? ` WHEN ${hasIgnoredEnding(text)} THEN ${endingFailure(text)}::${type}` : ''
+    return `CASE WHEN ${occurs} THEN ${failure}::${type}${ending} ELSE ${value} END`
   }
   return await usedInCheck(x, checked, binder)
 }
@@ -300,6 +308,12 @@ function textIn(value: string, type: DataType): string {
 function hasShortYear(text: string): string {
   const conversion = conversionOf(text, VARCHAR, DATE)
   return `${LOSSES.century.occurs(conversion)} AND ${conversion.result} IS NOT NULL`
+}
+
+function endingFailure(text: string): string {
+  return failingCondition(
+    `${text} || ${literal(` is cast to a TIMESTAMP, and ${LOSSES.endingOfTime.reasons.comparison}`)}`,
+  )
 }
 
 /** `occurs` is SQL. It leaves a text that is not valid to DuckDB's error. */

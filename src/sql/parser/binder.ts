@@ -3,13 +3,14 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { castName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
-import { DuckError } from '../duckdb/sql-errors.ts'
+import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { columnNames, unnamedItems } from './names/column-names.ts'
 import { WrittenText } from './names/written-text.ts'
 import { calledName, select, signature } from './nodes.ts'
-import { normalized, withFlatUnions } from './normalized.ts'
+import { normalized } from './normalized.ts'
+import { printing, serialized } from './printing.ts'
 import { located } from './source-text.ts'
 import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
@@ -176,6 +177,7 @@ function remember(sql: string, json: string): { tree: Query; json: string } | un
 }
 
 function treeOf(sql: string, json: string): Query | undefined {
+  if (json === '') throw sqlInvalid(`a constant such as b'01' is not supported: write '01'::BIT`)
   const tree = writtenTree(sql, json.replaceAll(UNUSED_FIELDS, ''))
   return tree && normalized(tree)
 }
@@ -187,15 +189,6 @@ function writtenTree(sql: string, json: string): Query | undefined {
   if (!answer.error) return answer.statements.length === 1 ? answer.statements[0]!.node : undefined
   if (answer.error_message.startsWith('Only SELECT')) return undefined
   throw syntaxError(sql, answer.error_message, answer.position)
-}
-
-/** The SQL expression that prints a tree. */
-function printing(node: Query): string {
-  return `json_deserialize_sql(${literal(serialized(withFlatUnions(node)))})`
-}
-
-function serialized(node: Query): string {
-  return JSON.stringify({ error: false, statements: [{ node }] })
 }
 
 /** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */
