@@ -6,7 +6,7 @@ import { connect, type Mesh } from '../../../src/index.ts'
 import { VERSION } from '../../../src/node/version.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM } from '../../support/cli/cli-process.ts'
-import { runOf } from '../../support/cli/submit-project.ts'
+import { endOf, runOf } from '../../support/cli/submit-project.ts'
 import { SPANNING_SUMS, startSpanningJob, upgradeDuringSql } from '../../support/releases/client-programs.ts'
 import { describeRecordedMesh } from '../../support/releases/recorded-mesh.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
@@ -76,6 +76,21 @@ async function expectStreamed(client: Mesh, runId: string, round: string): Promi
   expect(names.toSorted()).toEqual((await client.fs.ls('/inbox')).map(({ name }) => name))
 }
 
+const REPORT = `export default async mesh => {
+  const tuning = { wholeBytes: 0, mergeRows: 0, parts: 3 }
+  const text = 'create table report as select distinct name, $node as node from streamed'
+  await mesh.execute(text, { tuning, values: { node: process.versions.node } })
+}`
+
+/** A new run goes to a follower without one. Its peer's Shoal plans its SQL, whichever release has submitted it. */
+async function expectPlannedByUpgradedPeer(mesh: CliMesh, client: Mesh, program: string): Promise<void> {
+  await writeFile(join(mesh.cwd, 'report.mjs'), REPORT)
+  const { status, reason } = await endOf(client, (await run(program, mesh, 'submit', 'report.mjs')).trim())
+  expect(status, reason).toBe('done')
+  const nodes = await client.sql('select node from report').collect()
+  expect(nodes).toEqual((await client.fs.ls('/inbox')).map(() => ({ node: process.versions.node })))
+}
+
 test(
   `a rolling upgrade from ${PREVIOUS} interrupts no job, statement, stream or client`,
   async () => {
@@ -107,11 +122,8 @@ test(
 
     await feedStream(client, second)
     await restart(mesh, second, PROGRAM)
-    // Programs avoid the leader, so an upgraded peer now plans the stream's SQL.
-    await expectStreamed(client, streamId, 'upgraded-planner')
-    const host = (await runOf(client, streamId)).attempts.at(-1)!.peer
-    const { members } = await client.status()
-    expect(members.find(({ peerId }) => peerId === host)?.name).toBeOneOf([first, second])
+    await expectStreamed(client, streamId, 'two-upgraded')
+    await expectPlannedByUpgradedPeer(mesh, client, old)
     await upgrade.transferLeadership()
     await expectStreamed(client, streamId, 'new-leader')
 
