@@ -13,6 +13,7 @@ export const SQLSTATE = {
   invalidSubstring: '22011',
   divisionByZero: '22012',
   invalidRegex: '2201B',
+  invalidLogarithm: '2201E',
   invalidPower: '2201F',
   invalidLimit: '2201W',
   invalidOffset: '2201X',

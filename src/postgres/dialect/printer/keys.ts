@@ -18,7 +18,6 @@ export function targetIndex(reference: number, targets: Targets): number {
 export function keySql(value: Value, use: 'sorting' | 'grouping'): string {
   checkKey(value.shape, use)
   if (use === 'sorting' && hasOwnOrdering(value)) return orderingOf(value).sql
-  if (value.shape.mayMixSigns) return groupable(value).sql
   // A bare number would be a position.
   return value.isConstant ? cast(value, value.shape) : value.sql
 }

@@ -62,7 +62,7 @@ function finiteInterval(text: Value, { name, source, isAltered }: MirrorColumn):
     `${source?.isArray ? '' : `write CASE WHEN isfinite(${column}) THEN ${column} END, or `}read its text in the database "shoal"`,
   )
   const sql = checked(isAltered ? call('::interval', [text], 'interval') : isoInterval(text), refusal)
-  return new Value(sql, { type: 'interval', scale: 0, mayMixSigns: true }, { intervalText: text.sql })
+  return new Value(sql, 'interval', { intervalText: text.sql })
 }
 
 function uuidText(hex: string): string {

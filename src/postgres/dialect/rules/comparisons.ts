@@ -1,13 +1,10 @@
 import { refuse } from '../refusal.ts'
-import { checked, refuseWhen } from '../values/checks.ts'
 import { commonShape, unified } from '../values/common-shape.ts'
 import { lengthened } from '../values/long-numerics.ts'
 import { refuseOpaque, storedOperands } from '../values/source-types.ts'
-import { FLOATING, isArray, isOpaque, itemShape, Value, type Shape } from '../values/value.ts'
-import { reusing } from '../values/variables.ts'
+import { FLOATING, isArray, isOpaque, itemShape, type Shape, type Value } from '../values/value.ts'
 import { directRule, isOf, rule, type Rule } from './rule.ts'
 import { comparableTimes } from './times/comparable.ts'
-import { justifyInterval } from './times/intervals.ts'
 
 export const COMPARISON_OPERATORS = ['=', '<>', '<', '<=', '>', '>=']
 
@@ -61,25 +58,12 @@ export function checkKey(shape: Shape, use: 'sorting' | 'grouping' | 'comparing'
   if (isArray(shape)) checkKey(itemShape(shape), use, true)
   else if (shape.fields) for (const field of shape.fields) checkKey(field.shape, use, true)
   else if (isOpaque(shape)) refuseOpaque(`${use} by the type`, shape.type)
-  else if (isPart && shape.mayMixSigns)
-    refuse(`${use} by an array or a record of intervals`, 'cast it to text')
   else if (!isOf('sortable', shape) && !isPaddedKey)
     refuse(`${use} by the type ${shape.type}`, 'cast it to text')
 }
 
-/** A key for grouping. DuckDB would not group `1 day -2 hours` with the equal `22 hours`, so such a value fails. */
+/** Returns the key, unless `checkKey` refuses to group by it. */
 export function groupable(key: Value): Value {
   checkKey(key.shape, 'grouping')
-  if (!key.shape.mayMixSigns) return key
-  const sql = reusing([key], interval =>
-    checked(
-      interval,
-      refuseWhen(
-        `${interval} <> ${justifyInterval(interval)}`,
-        'grouping by an interval whose parts have different signs',
-        'apply justify_interval to it',
-      ),
-    ),
-  )
-  return new Value(sql, key.type)
+  return key
 }

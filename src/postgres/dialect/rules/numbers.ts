@@ -19,6 +19,7 @@ import {
 import { arrayShape, cast, constantOf, Value, type Operand, type Shape } from '../values/value.ts'
 import { isCopyable, mapItems, reusing } from '../values/variables.ts'
 import { constantValue } from '../values/constants.ts'
+import { logarithm, withinDomain } from './domains.ts'
 import { directRule, infix, lambdaRule, renamed, rule, type Call, type Rule } from './rule.ts'
 
 const ONE = constantValue('numeric', '1')
@@ -51,11 +52,9 @@ export const NUMBERS: readonly Rule[] = [
   rule('-', 'int | float', (_, a) => `(- ${a})`),
   rule('abs @', 'int | float', renamed('abs')),
   directRule('+ - * /', 'float float', floatOperation),
-  rule(
-    'floor ceil ceiling trunc cbrt sin cos tan asin acos atan sinh cosh tanh degrees radians sqrt ln log log10',
-    'float8',
-  ),
-  rule('cot', 'float8', (_, a) => `(1 / tan(${a}))`),
+  rule('floor ceil ceiling trunc cbrt atan sinh cosh tanh degrees radians', 'float8'),
+  directRule('sin cos tan asin acos sqrt ln log log10', 'float8', ({ name }, a) => withinDomain(name, a)),
+  directRule('cot', 'float8', (_, a) => `(1 / ${withinDomain('tan', a)})`),
   rule('atan2', 'float8 float8'),
   rule('sign', 'float8', (_, a) => cast(`sign(${a})`, 'float8')),
   rule('round', 'float8', (_, a) => `if(abs(${a} - trunc(${a})) = 0.5, 2 * round(${a} / 2), round(${a}))`),
@@ -80,9 +79,11 @@ export const NUMBERS: readonly Rule[] = [
   directRule('ceil ceiling', 'numeric', (_, a) => rounded(a, 'ceil', 0)),
   directRule('round', 'numeric | numeric int4', (_, a, places) => rounded(a, 'round', placesOf(places))),
   directRule('trunc', 'numeric | numeric int4', (_, a, places) => rounded(a, 'trunc', placesOf(places))),
-  rule('sqrt ln log log10', 'numeric', ({ name }, a) => floating(`${name}(${doubleOf(a)})`, paddingOf(a))),
+  rule('sqrt ln log log10', 'numeric', ({ name }, a) =>
+    floating(withinDomain(name, doubleOf(a)), paddingOf(a)),
+  ),
   rule('log', 'numeric numeric', (_, base, a) =>
-    floating(`log(${doubleOf(base)}, ${doubleOf(a)})`, paddingOf(base, a)),
+    floating(logarithm(doubleOf(base), doubleOf(a)), paddingOf(base, a)),
   ),
   rule('exp', 'numeric', (_, a) => shortPower(`exp(${doubleOf(a)})`, paddingOf(a))),
   rule('power pow ^', 'numeric numeric', (_, a, b) =>

@@ -28,7 +28,6 @@ export function commonShape(values: readonly Value[]): Shape {
     ...(shapes.find(isCollated) ?? first),
     scale,
     isLong: scale !== FLOATING && shapes.some(each => each.isLong),
-    mayMixSigns: shapes.some(each => each.mayMixSigns),
     isPadded: shapes.some(each => each.isPadded),
     hasVaryingScale: shapes.some(each => each.hasVaryingScale === true || each.scale !== first.scale),
     width: shapes.every(({ width }) => width === first.width) ? first.width : undefined,

@@ -28,8 +28,6 @@ export interface Shape {
   hasRoundingError?: boolean | undefined
   /** The length to which all values of a `bpchar` are padded, so that equal ones have equal texts. */
   width?: number | undefined
-  /** The interval is a mirror's, whose parts may have different signs, as in `1 day -2 hours`. */
-  mayMixSigns?: boolean | undefined
   /** Of a record, which is a STRUCT with the fields c1, c2 and so on. */
   fields?: readonly { name: string; shape: Shape }[] | undefined
 }

@@ -136,7 +136,7 @@ describe.runIf(testsPostgres)('in shoal_pg, a mirror with sourceTypes', () => {
     )
   })
 
-  test('refuses to group an interval with mixed signs apart from an equal one', async () => {
+  test('groups an interval with mixed signs with an equal one', async () => {
     await column('spans', 'interval', [
       '1 day -2 hours',
       '22 hours',
@@ -145,7 +145,7 @@ describe.runIf(testsPostgres)('in shoal_pg, a mirror with sourceTypes', () => {
       '-1 day -3 hours',
       '-27 hours',
     ])
-    const { agrees, values } = await connect()
+    const { agrees } = await connect()
     for (const query of [
       'select count(*) from spans group by KEY order by 1',
       'select count(*) from spans group by rollup(KEY) order by 1',
@@ -154,22 +154,13 @@ describe.runIf(testsPostgres)('in shoal_pg, a mirror with sourceTypes', () => {
       'select count(*) over (partition by KEY) from spans order by id',
       `select count(*) from (select KEY from spans union select '22 hours') u`,
       'select count(*) from (select KEY from spans except select KEY from spans where id = 2) u',
-    ]) {
-      await expect(values(query.replaceAll('KEY', 'v')), query).rejects.toThrow(
-        /different signs.*justify_interval/,
-      )
-      await agrees(
-        query.replaceAll('KEY', 'justify_interval(v)'),
-        query.replaceAll('KEY', 'v').replaceAll('from spans', 'from (select * from spans where id > 1) s'),
-      )
-    }
+    ])
+      await agrees(query.replaceAll('KEY', 'v'))
     await agrees(
       'select v, count(*) from spans where id in (2, 3) group by v having v > interval $$1 hour$$ order by v',
       'select a.id, b.id from spans a join spans b using (v) order by 1, 2',
       'select id from spans where v in (select v from spans where id = 2) order by id',
-    )
-    await expect(values('select id from spans order by list')).rejects.toThrow(
-      'an array or a record of intervals',
+      'select id from spans order by list, id',
     )
   })
 

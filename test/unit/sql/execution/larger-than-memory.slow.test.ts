@@ -1,8 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
-import { parseSqlType } from '../../../../src/rows/types/duckdb-types.ts'
-import { fitsTable } from '../../../../src/sql/duckdb/exchange-types.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
@@ -150,17 +148,7 @@ describe('tasks that run out of memory', () => {
     expect(rows.filter(({ n }) => n === 1).length).toBe(25_000)
   })
 
-  test.for([
-    ['STRUCT(a BIGINT, "b c" DATE)', true],
-    ['STRUCT(ID TIMESTAMP WITH TIME ZONE)[]', true],
-    ['STRUCT(BIGINT, VARCHAR)[]', false],
-    ['STRUCT(TIMESTAMP WITH TIME ZONE)', false],
-    ['STRUCT(a STRUCT(DECIMAL(4,1)))', false],
-  ] as const)('are split only if a DuckDB table can store their row type: %s', ([type, isHeld]) => {
-    expect(fitsTable(parseSqlType(type))).toBe(isHeld)
-  })
-
-  test('can still return structs with unnamed fields', async () => {
+  test('can return structs with unnamed fields', async () => {
     await tight.sql('select range as id from range(8000000)').saveAsParquet('/long')
     const sql = `select (id, count(*)) as pair from '/long' group by id having max(id) < 3`
     expect(await tight.sql(sql, { tuning: { ...tuning, mergeRows: 0 } }).collect()).toHaveLength(3)

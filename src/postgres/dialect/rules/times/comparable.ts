@@ -5,15 +5,14 @@ import { instantOf } from './zones.ts'
 
 /** Where DuckDB would compare times differently. */
 
-/** DuckDB compares intervals part by part, so `1 day -20 hours` would be more than `5 hours`. It also counts padding. */
+/** DuckDB would count the padding of a `char(n)`. */
 export function orderingOf(value: Value): Value {
-  if (value.type === 'bpchar') return new Value(`rtrim(${value}, ' ')`, 'text')
-  return value.type === 'interval' ? new Value(`epoch_us(${value})`, 'int8') : value
+  return hasOwnOrdering(value) ? new Value(`rtrim(${value}, ' ')`, 'text') : value
 }
 
 /** Whether its `orderingOf` is another value. */
 export function hasOwnOrdering({ type }: Value): boolean {
-  return type === 'interval' || type === 'bpchar'
+  return type === 'bpchar'
 }
 
 /** DuckDB's optimizer moves casts and `date_trunc` to the constant side of a comparison, and mishandles NULL and infinity there. */

@@ -2,7 +2,7 @@ import { failure } from '../../../errors.ts'
 import { refuse } from '../../refusal.ts'
 import { checked, failWhen } from '../../values/checks.ts'
 import { cast, constantOf, Value } from '../../values/value.ts'
-import { lambda, reusing, withVariables } from '../../values/variables.ts'
+import { lambda, withVariables } from '../../values/variables.ts'
 import type { Call } from '../rule.ts'
 import { DAY, HOUR, microsOfSeconds, MINUTE, SECOND } from './micros.ts'
 
@@ -100,15 +100,6 @@ export function sumOrAverage({ name, apply }: Call, interval: Value): string {
   const { months, days, micros } = partsOf(interval)
   const sums = { months: apply('sum', months), days: apply('sum', days), micros: apply('sum', micros) }
   return name === 'sum' ? intervalOf(sums) : quotient(sums, new Value(apply('count', interval), 'int8'))
-}
-
-/** Sorts by the length, which DuckDB misjudges if the parts have different signs. */
-export function extreme({ name, apply }: Call, interval: Value): string {
-  const keyed = reusing(
-    [interval],
-    x => `CASE WHEN ${x} IS NOT NULL THEN struct_pack(c1 := epoch_us(${x}), c2 := ${x}) END`,
-  )
-  return `struct_extract(${apply(name, keyed)}, 'c2')`
 }
 
 export function percentile({ name, apply }: Call, given: Value, interval: Value): string {

@@ -15,11 +15,9 @@ import {
   shiftedDate,
   shiftedInstant,
 } from './arithmetic.ts'
-import { orderingOf } from './comparable.ts'
 import { parseTime, toChar } from './formats.ts'
 import {
   dividedInterval,
-  extreme,
   justifyDays,
   justifyHours,
   justifyInterval,
@@ -103,10 +101,7 @@ export const TIMES: readonly Rule[] = [
   rule('generate_series', 'stamp stamp interval', series),
 
   // Aggregates
-  // For DISTINCT, `1 day -2 hours` equals `22 hours`.
-  aggregateRule('count', 'interval', ({ apply }, a) => apply('count', orderingOf(a))),
   aggregateRule('sum avg', 'interval', sumOrAverage),
-  aggregateRule('min max', 'interval', extreme),
   aggregateRule('mode', 'interval', ({ apply }, a) => `list_mode(${apply('list', a)})`),
   aggregateRule('percentile_cont percentile_disc', 'float8 interval | _float8 interval', percentile),
 ]
