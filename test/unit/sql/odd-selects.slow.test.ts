@@ -49,7 +49,7 @@ const SELECTS = [
   `select unnest({a: id, b: k}), s from t order by 2, 3, 1 limit 4`,
   `select e, count(*) from t, unnest([id, k]) z(e) group by e`,
   `select max(id, 3), min(s), arg_max(id, id), sum(ok), product(k) from t`,
-  `select avg(to_days(id)), avg(d), max([id, k]), sum(n::float) from u`,
+  `select avg(to_days(id)), avg(d::timestamp), max([id, k]), sum(n::float) from u`,
   `select sum(id order by k), list(id order by id), histogram(k) from t`,
   `select (k, s) as r, count(distinct (id, ok)) from t where x < 1e400 group by 1`,
   // Equal values that are written differently.

@@ -150,15 +150,18 @@ function pointOf(kind: Kind, fraction: string, type: DataType): Pick<Quantile, '
 function interpolation(type: DataType, d: string): (low: string, high: string) => string {
   const weighted = (low: string, high: string): string =>
     `((${low})::DOUBLE * (1 - ${d}) + (${high})::DOUBLE * ${d})`
-  if (type.kind === 'integer' || isSameType(type, DOUBLE)) return weighted
-  if (isSameType(type, FLOAT)) return (low, high) => `${low} + ((${high} - ${low}) * ${d})::FLOAT`
+  // For doubles, DuckDB's last digit can differ, as it does for sums.
+  if (type.kind === 'integer' || isSameType(type, DOUBLE) || isSameType(type, FLOAT)) return weighted
   if (type.kind === 'date' || type.kind === 'timestamptz' || isSameType(type, TIMESTAMP)) {
     const make = type.kind === 'timestamptz' ? 'make_timestamptz' : 'make_timestamp'
     // Infinity is stored as the greatest number of microseconds.
     const micros = (value: string): string =>
       `coalesce(epoch_us(${value}), if(${value} > DATE '1970-01-01', 1, -1) * 9223372036854775807)`
-    return (low, high) =>
-      `if(${low} = ${high} AND isinf(${low}), ${low}, ${make}(round(${weighted(micros(low), micros(high))})::BIGINT))`
+    return (low, high) => {
+      const finite = `epoch_us(${low}) + round((epoch_us(${high})::HUGEINT - epoch_us(${low}))::DOUBLE * ${d})::HUGEINT`
+      const found = `coalesce(${finite}, round(${weighted(micros(low), micros(high))})::HUGEINT)`
+      return `if(${low} = ${high} AND isinf(${low}), ${low}, ${make}(${found}::BIGINT))`
+    }
   }
   if (type.kind !== 'decimal')
     throw new NotDistributable(`it interpolates values of the type ${sqlName(type)}`)
@@ -167,7 +170,7 @@ function interpolation(type: DataType, d: string): (low: string, high: string) =
   const unit = scale === 0 ? '1' : `'0.${'1'.padStart(scale, '0')}'::DECIMAL(${scale},${scale})`
   return (low, high) => {
     const found =
-      precision <= NARROW_DIGITS
+      precision > NARROW_DIGITS
         ? `${units(low)} + trunc((${units(high)} - ${units(low)})::DOUBLE * ${d})::HUGEINT`
         : `trunc(${weighted(units(low), units(high))})::HUGEINT`
     return `((${found})::DECIMAL(38,0) * ${unit})::${sqlName(type)}`

@@ -1,6 +1,7 @@
 import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
+import { averageDatesAsTimestamps } from '../../meanings/averaged-dates.ts'
 import { ComparedColumns, withCheck } from '../../meanings/compared-columns.ts'
 import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
@@ -49,6 +50,7 @@ export const BEFORE_BINDING: readonly BindingPass[] = [
   useTwinsInTry,
   // These ask DuckDB for types, so all else must bind by now.
   convertLists,
+  averageDatesAsTimestamps,
   ({ tree, binder }) => respellDescribedTypes(tree, binder),
 ]
 

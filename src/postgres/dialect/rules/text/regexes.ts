@@ -2,7 +2,7 @@ import { literal } from '../../../../sql/duckdb/sql-text.ts'
 import { refuse } from '../../refusal.ts'
 import { checked, refuseWhen, unlessNull } from '../../values/checks.ts'
 import { constantOf, nullOf, Value, type Operand } from '../../values/value.ts'
-import { lambda } from '../../values/variables.ts'
+import { lambda, reusing } from '../../values/variables.ts'
 import type { Call, Print } from '../rule.ts'
 import { namedClass } from './character-sets.ts'
 import { checkSameMatch } from './longest-match.ts'
@@ -118,7 +118,11 @@ export function matchRows({ type }: Call, a: Value, pattern: Value, flags?: Valu
 
 export function split(_: Call, a: Value, pattern: Value, flags?: Value): Value {
   const root = parse(pattern, flagsOf(flags))
-  if (pattern.facts.constant === '') return new Value(`string_split(${a}, '')`, '_text')
+  if (pattern.facts.constant === '')
+    return new Value(
+      reusing([a], text => `if(${text} = '', [''], string_split(${text}, ''))`),
+      '_text',
+    )
   checkSameMatch(root, false)
   checkRepeatable(root)
   // DuckDB searches each remainder as a text of its own.

@@ -85,7 +85,7 @@ function joined(list: string, separator = ''): string {
 
 /** DuckDB's own function keeps combining marks after their letters. */
 export function reversed(a: Value): string {
-  return joined(`list_reverse(string_split(${a}, ''))`)
+  return `if(${a} = '', '', ${joined(`list_reverse(string_split(${a}, ''))`)})`
 }
 
 export function padded({ name }: Call, a: Value, length: Value, fill = SPACE): string {
