@@ -276,7 +276,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/duckdb': [
     {
       parquet: 'decompressed-copy file-statistics parquet-chunks parquet-copy unsupported-chunks',
-      version: 'faults settings supported',
+      version: 'faults macros settings supported',
     },
   ],
   'src/sql/frame': [

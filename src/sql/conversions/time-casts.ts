@@ -1,4 +1,4 @@
-import { TIMESTAMPTZ_NS, type DataType } from '../../rows/types/data-type.ts'
+import { containsKind, TIMESTAMPTZ_NS, type DataType } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { literal } from '../duckdb/sql-text.ts'
 
@@ -24,6 +24,15 @@ const END_OF_DAY = { s: String.raw`(23:59:59)\.\d+`, ms: String.raw`(23:59:59\.9
 export function castOperand(value: string, from: DataType, to: DataType): string {
   if (from.kind === 'text') return textOperand(value, to)
   return hasNanoseconds(from) && roundsNanoseconds(to) ? withoutNanoseconds(value, from) : value
+}
+
+/** Cuts the nanoseconds that a file's column may have, which its cast to `to` would round up. DuckDB folds the rest away. */
+export function inMicroseconds(column: string, to: DataType): string {
+  if (!containsKind(to, 'timestamptz')) return column
+  // The cast of a text cuts them, at any depth, but it is slow.
+  if (to.kind !== 'timestamptz') return `replace_type(${column}, NULL::TIMESTAMPTZ_NS, NULL::VARCHAR)`
+  const cut = castOperand(`${column}::TIMESTAMPTZ_NS`, TIMESTAMPTZ_NS, to)
+  return `CASE WHEN typeof(${column}) = 'TIMESTAMPTZ_NS' THEN ${cut} ELSE ${column}::TIMESTAMPTZ END`
 }
 
 /** Whether `castOperand` changes a text for this type. */

@@ -347,7 +347,7 @@ export class Database implements AsyncDisposable {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
       this.#isDiscarded ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
-      slots?.rethrow()
+      slots?.rethrow(error)
       throw error
     } finally {
       signal?.removeEventListener('abort', interrupt)

@@ -2,7 +2,10 @@ import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api'
 import type { DataChunk, ScalarFunctionMainFunction, Vector } from '@duckdb/node-bindings'
 import { guardCallback } from '../../base/process/termination-guard.ts'
 import { loadBindings, type Library } from './library.ts'
+import type { DuckError } from './sql-errors.ts'
 import { TRY_PREFIX } from './sql-text.ts'
+
+const FAILED = 'a JavaScript function failed'
 
 /** @internal */
 export interface VectorFunction {
@@ -16,6 +19,8 @@ export class FunctionSlots {
   current: ReadonlyMap<string, VectorFunction> | undefined
   /** What a function has thrown. Nothing in SQL can catch that, because TRY refuses volatile functions. */
   failure: { thrown: unknown } | undefined
+  /** What a twin has thrown last. TRY catches that, but a window does not. */
+  #twinFailure: { thrown: unknown } | undefined
   readonly #api = loadBindings()
 
   constructor(duckdb: Library, connection: DuckDBConnection, functions: ReadonlyMap<string, VectorFunction>) {
@@ -34,9 +39,9 @@ export class FunctionSlots {
   }
 
   /** Throws the failure once, so that a later statement's error is not mistaken for it. */
-  rethrow(): void {
-    const { failure } = this
-    this.failure = undefined
+  rethrow({ reason }: DuckError): void {
+    const failure = this.failure ?? (reason.includes(FAILED) ? this.#twinFailure : undefined)
+    this.failure = this.#twinFailure = undefined
     if (failure !== undefined) throw failure.thrown
   }
 
@@ -45,8 +50,9 @@ export class FunctionSlots {
       try {
         guardCallback(() => this.current!.get(name)!.call(input, output))
       } catch (thrown) {
-        if (!name.startsWith(TRY_PREFIX)) this.failure ??= { thrown }
-        this.#api.scalar_function_set_error(info, 'a JavaScript function failed')
+        if (name.startsWith(TRY_PREFIX)) this.#twinFailure = { thrown }
+        else this.failure ??= { thrown }
+        this.#api.scalar_function_set_error(info, FAILED)
       }
     }
   }

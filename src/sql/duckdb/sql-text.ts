@@ -64,5 +64,5 @@ export function withUniqueNames<Named extends { name: string }>(columns: readonl
   })
 }
 
-/** The prefix of a udf's non-volatile twin. TRY refuses volatile functions, but can call the twin and catch its errors. */
+/** The prefix of a udf's non-volatile twin. TRY and the keys of windows refuse volatile functions, but can call the twin. */
 export const TRY_PREFIX = '__udf_try_'

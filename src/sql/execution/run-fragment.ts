@@ -72,7 +72,7 @@ export async function* runFragment(
         })
     yield* withinMemory({
       database,
-      fragment: { ...fragment, sql: await avoidFaults(fragment.sql, database) },
+      fragment: { ...fragment, sql: await avoidFaults(fragment.sql, database, settings.functions) },
       host: { ...host, awaitMemory: bytes => profile.time('memoryWaitMs', () => host.awaitMemory(bytes)) },
       spillBytes,
       profile,

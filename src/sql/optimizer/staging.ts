@@ -1,7 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { sidesOf } from '../planner/query-analysis.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
-import { isMethodCall } from '../planner/scope.ts'
 import {
   bareName,
   callQualifiers,
@@ -41,6 +40,7 @@ import {
   visibleLeavesOf,
 } from './from-columns.ts'
 import { conjunction, fenced, named, qualified } from './trees.ts'
+import { isMethodCall } from '../parser/method-calls.ts'
 
 /**
  * Extracts a join subtree into a derived table that runs first, with predicate and projection pushdown.

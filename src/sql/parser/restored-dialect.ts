@@ -1,9 +1,12 @@
+import { TRY_PREFIX } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
+import { forTry } from './for-try.ts'
 import { isRandomCall, RANDOM_FUNCTIONS } from './functions.ts'
 import { argumentsOf, calledName, constantValue, isCastToText, nameParts, withColumns } from './nodes.ts'
 import { pinChangingNames } from './pinned-values.ts'
 import { isSign, isWord, type Token } from './tokens.ts'
 import {
+  expressionsIn,
   fromsIn,
   ownExpressions,
   queriesIn,
@@ -33,7 +36,7 @@ const SELF_ORDERED = new Set(['row_number', 'rank', 'percent_rank', 'cume_dist',
 const SERIES = ['range', 'generate_series', 'unnest']
 
 /** Whether `restoreDialect` may change a query. It spares tasks the parsing of most. */
-export function mayNeedRestoring(tokens: readonly Token[]): boolean {
+export function mayNeedRestoring(tokens: readonly Token[], { udfs }: Binder): boolean {
   const called = new Set(tokens.filter((_, at) => isSign(tokens[at + 1], '(')).map(({ value }) => value))
   const calls = (names: Iterable<string>): boolean => [...names].some(name => called.has(name))
   const has = (
@@ -42,6 +45,7 @@ export function mayNeedRestoring(tokens: readonly Token[]): boolean {
   return (
     calls(['concat_ws', ...SERIES]) ||
     (calls(['try']) && calls(UNDEFINED_FOR.keys())) ||
+    (called.has('over') && calls(udfs.map(({ name }) => name.toLowerCase()))) ||
     (calls(SELF_ORDERED) && calls(RANDOM_FUNCTIONS)) ||
     (has((_, token) => isWord(token, 'group')) &&
       has((column, token, alias) => isWord(token, 'as') && column?.value === alias?.value) &&
@@ -65,14 +69,16 @@ export async function restoreDialect(tree: Query, binder: Binder): Promise<boole
     const own = ownExpressions(Object.values(query))
     const windows = own.filter(each => each.class === 'WINDOW').filter(each => hasRandomOrder(each, binder))
     const wrappers = new Map([...own.flatMap(guardsInTry), ...own.flatMap(joinedTexts)])
-    if (windows.length + wrappers.size === 0) continue
+    const keys = own.flatMap(each => udfKeysOf(each, binder))
+    if (windows.length + wrappers.size + keys.length === 0) continue
     hasChanged = true
-    await pinChangingNames(query, new Set([...windows, ...wrappers.keys()]), binder)
+    await pinChangingNames(query, new Set([...windows, ...wrappers.keys(), ...keys]), binder)
     for (const x of own.toReversed()) {
       if (x.class === 'WINDOW' && windows.includes(x)) replaceNode(x, withOwnOrder(x))
       const sql = wrappers.get(x)
       if (sql !== undefined) replaceNode(x, withColumns(await binder.expression(sql), { x }))
     }
+    for (const key of keys) replaceNode(key, forTry(key, binder))
   }
   return hasChanged
 }
@@ -109,6 +115,19 @@ function dropNeedlessAliases(query: Query): boolean {
   )
   for (const item of items) item.alias = ''
   return items.length > 0
+}
+
+/**
+ * DuckDB knows all udfs as volatile, and refuses such keys of a window. So these keys call their twins.
+ *
+ *   OVER (PARTITION BY host(url))  →  OVER (PARTITION BY __udf_try_host(…))
+ */
+function udfKeysOf(window: Expression, binder: Binder): Expression[] {
+  if (window.class !== 'WINDOW' || binder.udfs.length === 0) return []
+  const hasTwin = (call: Expression): boolean =>
+    binder.udfs.some(({ name }) => name === TRY_PREFIX + calledName(call))
+  const keys = [...window.partitions, ...window.orders.map(({ expression }) => expression)]
+  return keys.filter(key => expressionsIn(key).some(hasTwin))
 }
 
 function hasRandomOrder(window: WindowCall, binder: Binder): boolean {

@@ -2,16 +2,9 @@ import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { Relation } from './steps/relation.ts'
 import type { View } from './steps/step.ts'
-import {
-  argumentsOf,
-  callQualifiers,
-  column,
-  columnPath,
-  isCall,
-  nameParts,
-  withArguments,
-} from '../parser/nodes.ts'
+import { column, columnPath, nameParts } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
+import { isMethodCall, withoutMethodCalls } from '../parser/method-calls.ts'
 
 /** One reference to a table in a query. */
 export interface TableOccurrence extends View {
@@ -131,20 +124,6 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
   return { occurrence, own: { ...own, alias: '' } }
 }
 
-/** The schemas and catalogs other than `main`. Any other qualifier of a function is a column. */
-const NAMESPACES = new Set(['memory', 'system', 'temp', 'pg_catalog', 'information_schema'])
-
-/** `t.x.lower()` as `lower(t.x)`. */
-export function withoutMethodCalls<Tree>(tree: Tree): Tree {
-  return rewritten(tree, call => {
-    const names = callQualifiers(call)
-    if (call.class !== 'FUNCTION' || !isMethodCall(call) || names.some(name => NAMESPACES.has(folded(name))))
-      return undefined
-    const all = [columnPath(names), ...argumentsOf(call).map(withoutMethodCalls)]
-    return { ...withArguments(call, all), catalog: '', schema: '' }
-  })
-}
-
 const PLAIN_CLASSES = new Set([
   'COLUMN_REF',
   'CONSTANT',
@@ -157,11 +136,6 @@ const PLAIN_CLASSES = new Set([
   'CASE',
   'TYPE',
 ])
-
-/** In `x.lower()`, the parser stores the column as the schema. */
-export function isMethodCall(expression: Expression): boolean {
-  return isCall(expression) && expression.schema !== '' && expression.schema !== 'main'
-}
 
 /** Restates an expression over the single table that its columns come from. Undefined if there is no such table. */
 export function overOneTable(

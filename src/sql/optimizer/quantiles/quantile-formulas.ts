@@ -11,13 +11,13 @@ import {
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/aggregates/grouping.ts'
-import { isMethodCall } from '../../planner/scope.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { argumentsOf, select } from '../../parser/nodes.ts'
 import type { Expression, From, FunctionCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expressionOf } from '../trees.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 /** A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values. */
 

@@ -3,7 +3,6 @@ import { renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { planModifiers, resultModifiersOf } from '../../planner/result-modifiers.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { rescan, type PlannerContext } from '../../planner/planner-context.ts'
-import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall, isUnnest } from '../../parser/functions.ts'
 import {
@@ -31,6 +30,7 @@ import type { RuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
 import { termsOf } from './push-random-down.ts'
 import { callsRandom, numberedByValues, ROW_NUMBER, seededValue } from './seeded-values.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 /**
  * Plans a SELECT with random calls over its output rows. The rest is planned as usual, and each task numbers its rows.

@@ -26,7 +26,7 @@ import { NeededColumns } from '../../planner/needed-columns.ts'
 import { planSelect } from '../../planner/plan-select.ts'
 import { bucketsFor, hashCut } from '../../planner/planner-context.ts'
 import { titleOf } from '../../planner/scan-planner.ts'
-import { isMethodCall, isOrigin, overOneTable, type TableOccurrence } from '../../planner/scope.ts'
+import { isOrigin, overOneTable, type TableOccurrence } from '../../planner/scope.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
 import { keyText, type Step } from '../../planner/steps/step.ts'
 import { SHUFFLE_COST } from '../../planner/steps/tuning.ts'
@@ -38,6 +38,7 @@ import { conjunction, named } from '../trees.ts'
 import { isMovedWhole } from './moved-whole.ts'
 import { groupCostOf, isMergeable, PartialAggregates } from './partial-aggregates.ts'
 import { hasRepeatedKeys, rowsOf } from './row-estimates.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 interface EagerAggregation {
   grouped: TableOccurrence

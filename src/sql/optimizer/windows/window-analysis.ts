@@ -22,7 +22,7 @@ import type { RuleContext, SelectRuleContext } from '../optimizer-rule.ts'
 import { stage } from '../staging.ts'
 import { named } from '../trees.ts'
 import type { ResolvedSelect } from '../resolve-select.ts'
-import { forTry } from '../../planner/for-try.ts'
+import { forTry } from '../../parser/for-try.ts'
 
 /** Shared helpers of the window rules: whether a SELECT needs them, and how to move a part into a derived table. */
 

@@ -6,7 +6,7 @@
  *   SELECT rank() OVER (PARTITION BY k ORDER BY ts) FROM (SELECT mail.lower() AS k, ts FROM t)
  */
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
-import { isMethodCall, overOneTable } from '../../planner/scope.ts'
+import { overOneTable } from '../../planner/scope.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { expressionsIn, type Expression, type WindowCall } from '../../parser/tree.ts'
 import { nameParts } from '../../parser/nodes.ts'
@@ -19,6 +19,7 @@ import {
   readsOneTable,
 } from './window-analysis.ts'
 import { resolveSelect } from '../resolve-select.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 export const windowKeys: OptimizerRule = {
   name: 'window-keys',

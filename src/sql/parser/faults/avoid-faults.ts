@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { hasCode } from '../../../base/errors.ts'
+import type { FragmentFunction } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
@@ -32,13 +33,18 @@ const known = new LRUCache<string, SafeQuery & { isRecursive: boolean }>({
  * generated, what runs as it was written, and what an earlier release has planned.
  * @returns the query to run
  */
-export async function avoidFaults(sql: string, database: Database): Promise<string> {
-  let safe = known.get(sql)
+export async function avoidFaults(
+  sql: string,
+  database: Database,
+  udfs: readonly FragmentFunction[] = [],
+): Promise<string> {
+  const key = `${udfs.map(({ name, isVolatile }) => `${name} ${isVolatile}`).join()};${sql}`
+  let safe = known.get(key)
   if (safe === undefined) {
     const tokens = tokensOf(sql)
     const isRecursive = tokens.some(token => isWord(token, 'recursive'))
-    safe = { ...(await safeQueryOf(sql, tokens, new Binder(database))), isRecursive }
-    known.set(sql, safe)
+    safe = { ...(await safeQueryOf(sql, tokens, new Binder(database, udfs))), isRecursive }
+    known.set(key, safe)
   }
   await database.avoid(safe.faults)
   // A recursive CTE never runs the reads of Parquet that it has queued, so without such a thread it would wait forever.
@@ -57,7 +63,7 @@ async function safeQueryOf(sql: string, all: readonly Token[], binder: Binder): 
   if (all.length > PARSED_TOKENS_MAX) return { sql, faults: toDetect }
   const toRewrite = faultsWith('rewrite').filter(isSuspected)
   const suspected = [...toDetect, ...toRewrite]
-  const mayDiffer = mayNeedRestoring(all)
+  const mayDiffer = mayNeedRestoring(all, binder)
   const tree = suspected.length === 0 && !mayDiffer ? undefined : await treeOf(sql, binder)
   if (tree === undefined) return { sql, faults: suspected }
   const faults = toDetect.filter(name => DETECTORS[name](tree))

@@ -3,7 +3,8 @@ import { bareName, column, columnPath, positionOf, select, signature, star } fro
 import { ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { PlannerContext } from '../planner-context.ts'
-import { isMethodCall, originOf, type Scope } from '../scope.ts'
+import { originOf, type Scope } from '../scope.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 /** The grouping keys of a SELECT, with ordinals, aliases and ALL resolved to expressions over its FROM. */
 export class Grouping {

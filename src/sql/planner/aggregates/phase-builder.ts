@@ -21,7 +21,6 @@ import {
   type Select,
 } from '../../parser/tree.ts'
 import type { PlannerContext } from '../planner-context.ts'
-import { isMethodCall } from '../scope.ts'
 import { distinctValue, inSetOf, withFieldNames } from './distinct-aggregates.ts'
 import { foldOver, isFold } from './folds.ts'
 import { groupedBySets } from './grouping-sets.ts'
@@ -29,6 +28,7 @@ import { isConstant, type Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
 import { PartialColumns } from './partial-columns.ts'
 import { DISTINCT_COUNT, knowsDistinctCount } from './sketches.ts'
+import { isMethodCall } from '../../parser/method-calls.ts'
 
 type Formulas = ReadonlyMap<string | undefined, Expression>
 

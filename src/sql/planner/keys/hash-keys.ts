@@ -9,7 +9,7 @@ import { nameParts } from '../../parser/nodes.ts'
 import type { JoinLink } from '../query-analysis.ts'
 import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
-import { forTry } from '../for-try.ts'
+import { forTry } from '../../parser/for-try.ts'
 
 /** One side of an equality, as SQL over its table. */
 export interface HashKey {

@@ -24,7 +24,7 @@ import {
   verdictOf,
   withCastOperands,
 } from '../inference/value-checks.ts'
-import { inMicroseconds } from '../parquet/lost-nanoseconds.ts'
+import { inMicroseconds } from '../../conversions/time-casts.ts'
 import { syntaxOf } from '../../duckdb/reader-syntax.ts'
 import { warnOfDropped } from '../files/malformed-records.ts'
 import { droppedCsvRecord, isWellFormed } from './dropped-records.ts'

@@ -1,17 +1,14 @@
 import { STATISTICS } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
 import { ThriftReader, TYPE } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import {
-  containsKind,
   TIMESTAMPTZ,
   TIMESTAMPTZ_NS,
   transformType,
-  type DataType,
   type TypedColumn,
 } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { ColumnChunk } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
-import { castOperand } from '../../conversions/time-casts.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 
 /** Some writers, such as fastparquet, set only the deprecated fields. */
@@ -46,15 +43,6 @@ export class LostNanoseconds {
 /** A column as a table has it. @param column As DuckDB describes it. */
 export function withoutZonedNanoseconds({ name, type }: TypedColumn): TypedColumn {
   return { name, type: transformType(type, part => (isSameType(part, TIMESTAMPTZ_NS) ? TIMESTAMPTZ : part)) }
-}
-
-/** Cuts the nanoseconds that a file's column may have, which its cast to `to` would round up. DuckDB folds the rest away. */
-export function inMicroseconds(column: string, to: DataType): string {
-  if (!containsKind(to, 'timestamptz')) return column
-  // The cast of a text cuts them, at any depth, but it is slow.
-  if (to.kind !== 'timestamptz') return `replace_type(${column}, NULL::TIMESTAMPTZ_NS, NULL::VARCHAR)`
-  const cut = castOperand(`${column}::TIMESTAMPTZ_NS`, TIMESTAMPTZ_NS, to)
-  return `CASE WHEN typeof(${column}) = 'TIMESTAMPTZ_NS' THEN ${cut} ELSE ${column}::TIMESTAMPTZ END`
 }
 
 function zonedNanosecondLeaves(footer: ParquetFooter): number[] {

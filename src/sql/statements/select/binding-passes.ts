@@ -18,7 +18,7 @@ import { nameUnpackedColumns } from '../../parser/unpacked-columns.ts'
 import { pinCurrentTime } from '../../parser/pinned-values.ts'
 import { restoreDialect } from '../../parser/restored-dialect.ts'
 import { expressionsIn, replaceNode, type Query } from '../../parser/tree.ts'
-import { forTry } from '../../planner/for-try.ts'
+import { forTry } from '../../parser/for-try.ts'
 import { fenceGrowingConditions } from '../../planner/pushed-conditions.ts'
 import type { QuerySpec } from './query-spec.ts'
 

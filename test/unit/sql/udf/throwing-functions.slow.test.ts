@@ -62,6 +62,7 @@ describe.for(Object.entries({ whole: {}, ...WAYS }))('planned %s', ([, tuning]) 
     `select try(host(url)) as h, count(distinct id) as a from e group by try(host(url))`,
     `select host(url) as h, upper(host(url)) as u, median(id) as a from e where not bad group by 1, 2`,
     `select id, rank() over (partition by ${GUARDED} order by id) as a from e`,
+    `select id, sum(id) over (order by host(url), id) as a from e where not bad`,
     `select id from e order by try(host(url)) desc, id limit 300`,
     `select try(host(url)) as h from e except select h from s`,
   ])('a value that throws leaves the others alone: %s', async sql => {
@@ -72,6 +73,8 @@ describe.for(Object.entries({ whole: {}, ...WAYS }))('planned %s', ([, tuning]) 
     const sql = `select count(*) as n from e where try(coalesce(host(url), 'none')) is null`
     expect(await sortedRows(sql, options)).toEqual(['{"n":4}'])
     await expect(sortedRows('from e join s on host(url) = h', options)).rejects.toThrow('Invalid URL')
+    const ranks = 'select rank() over (partition by host(url) order by id) as a from e'
+    await expect(sortedRows(ranks, options)).rejects.toThrow('Invalid URL')
   })
 })
 

@@ -54,7 +54,11 @@ export const JSON_RULES: readonly Rule[] = [
   rule('< <= > >=', 'jsonb jsonb', ordered),
   directRule('@>', 'jsonb jsonb', (_, a, b) => contains(a, b)),
   directRule('<@', 'jsonb jsonb', (_, a, b) => contains(b, a)),
-  directRule('? jsonb_exists', 'jsonb text', (_, a, key) => `list_contains(${keysOrStrings(a)}, ${key})`),
+  rule(
+    '? jsonb_exists',
+    'jsonb text',
+    (_, a, key) => `list_has_any(${keysOrStrings(a)}, CASE WHEN ${key} IS NOT NULL THEN [${key}] END)`,
+  ),
   directRule('?|', 'jsonb _text', (_, a, keys) => `list_has_any(${keysOrStrings(a)}, ${keys})`),
   directRule('?&', 'jsonb _text', (_, a, keys) => `list_has_all(${keysOrStrings(a)}, ${keys})`),
 ]

@@ -1,6 +1,6 @@
 import { TRY_PREFIX } from '../duckdb/sql-text.ts'
-import type { Binder } from '../parser/binder.ts'
-import { argumentsOf, constant, isCall, withArguments } from '../parser/nodes.ts'
+import type { Binder } from './binder.ts'
+import { argumentsOf, constant, isCall, withArguments } from './nodes.ts'
 import {
   copied,
   expressionsIn,
@@ -8,10 +8,10 @@ import {
   type Expression,
   type FunctionCall,
   type WindowCall,
-} from '../parser/tree.ts'
-import { withoutMethodCalls } from './scope.ts'
+} from './tree.ts'
+import { withoutMethodCalls } from './method-calls.ts'
 
-/** A copy that may stand inside TRY, because it calls the twins of its udfs (see `TRY_PREFIX`). */
+/** A copy that may stand inside TRY or be the key of a window, because it calls the twins of its udfs (see `TRY_PREFIX`). */
 export function forTry(expression: Expression, { udfs }: Binder): Expression {
   const copy = copied(expression)
   // Inner calls come first, since an outer one copies its arguments.
