@@ -25,7 +25,10 @@ export async function openPglite(purpose: string): Promise<PGlite> {
     )
   })
   // The write-ahead log is in memory.
-  return await PGlite.create({ postgresqlconf: ['wal_recycle = off'] })
+  const database = await PGlite.create({ postgresqlconf: ['wal_recycle = off'] })
+  // Its start leaves 300 MB of garbage, for which the process would be replaced after each query.
+  await globalThis.gc?.({ type: 'major', execution: 'async', flavor: 'last-resort' })
+  return database
 }
 
 /** For the server's own statements. @throws PostgresError */

@@ -9,7 +9,7 @@ import type { FromPglite } from './serve-questions.ts'
 /** Characters of a process's last output that explain its death. */
 const STDERR_TAIL = 300
 /** The optimizing compiler would more than double the peak memory, and the young generation would add a third. */
-const V8_FLAGS = ['--liftoff-only', '--max-semi-space-size=8']
+const V8_FLAGS = ['--liftoff-only', '--max-semi-space-size=8', '--expose-gc']
 
 /** The peer's end of a process with PGlite, which answers one question at a time (serve-questions.ts). */
 export class PgliteProcess<Question extends object> {
