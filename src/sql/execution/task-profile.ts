@@ -17,6 +17,8 @@ const METRICS = [
   'operator.extra_info',
   'system.peak_temp_dir_size',
 ]
+/** These stand above every plan, and do no work. */
+const WRAPPERS = new Set(['RESULT_COLLECTOR', 'EXECUTE'])
 const DETAIL_CHARS_MAX = 100
 /** Argument lists such as (#0), and the planner's table aliases. They mean nothing to a user. */
 const GENERATED_NAMES = /\((?:#\d+(?:, )?)*\)|\b(?:__q|t\d+)\./g
@@ -122,7 +124,7 @@ function operatorsOf(roots: readonly PlanNode[]): OperatorProfile[] {
     const isUnion = node.type === 'UNION'
     const children = (node.children ?? []).filter(child => !isUnion || !carriesCount(child))
     for (const child of children) visit(child)
-    if (isUnion ? children.length > 1 : node.type !== 'RESULT_COLLECTOR') operators.push(operatorOf(node))
+    if (isUnion ? children.length > 1 : !WRAPPERS.has(node.type)) operators.push(operatorOf(node))
   }
   for (const root of roots) visit(root)
   // DuckDB adds many projections of its own. Their times add up, but their rows are the same ones.

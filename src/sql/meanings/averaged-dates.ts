@@ -18,14 +18,14 @@ export async function averageDatesAsTimestamps(query: CheckedQuery): Promise<voi
   // This spares other averages the question to DuckDB.
   const mayBeDate = (part: Expression): boolean =>
     ownExpressions(part).some(makesDate) ||
-    types.lineageOf({ part }).some(({ type }) => type === undefined || containsType(type, isCoarse))
+    types.lineageOf({ part }).some(({ type }) => type === undefined || containsType(type, isCoarseTime))
   const dates: Expression[] = []
   for (const scope of queriesIn(query.tree))
     for (const call of ownExpressions(Object.values(scope))) {
       const [part] = AVERAGES.has(calledName(call)) ? argumentsOf(call) : []
       if (part === undefined || !mayBeDate(part)) continue
       const type = await types.of({ part }, scope)
-      if (type !== undefined && isCoarse(type)) dates.push(part)
+      if (type !== undefined && isCoarseTime(type)) dates.push(part)
     }
   for (const x of dates.toReversed())
     replaceNode(x, withColumns(await query.binder.expression('x::TIMESTAMP'), { x }))
@@ -37,6 +37,7 @@ function makesDate(part: Expression): boolean {
     : MAKING_DATES.has(calledName(part))
 }
 
-function isCoarse(type: DataType): boolean {
+/** Whether DuckDB averages this type as TIMESTAMP_NS. */
+export function isCoarseTime(type: DataType): boolean {
   return type.kind === 'date' || (type.kind === 'timestamp' && (type.unit === 's' || type.unit === 'ms'))
 }

@@ -1,5 +1,5 @@
 /**
- * The optimizations of the pinned DuckDB that change a result, and how Shoal avoids each. `faults.slow.test.ts` fails for
+ * The optimizations of the pinned DuckDB that change a result or fail a query, and how Shoal avoids each. `faults.slow.test.ts` fails for
  * an entry that an upgrade has made needless. Once the entry is deleted, the compiler points to its code.
  */
 
@@ -24,6 +24,8 @@ export const FAULTS = {
   castInReader: { optimizer: 'type_pushdown', remedy: 'disable' },
   // avg() becomes a quotient of two doubles, which can have another last digit.
   roundedAverage: { optimizer: 'aggregate_function_rewriter', remedy: 'disable' },
+  // A bound on row_number() becomes an aggregate that cannot spill, so many keys exhaust the memory.
+  unspilledTopN: { optimizer: 'top_n_window_elimination', remedy: 'disable' },
   // A subquery that is correlated by `a <> b` gets the value of `a` where its result has `b`.
   correlatedInequality: {
     optimizer: 'deliminator',

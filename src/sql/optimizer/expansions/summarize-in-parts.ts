@@ -1,10 +1,9 @@
 import { renamed } from '../../duckdb/sql-text.ts'
 import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
-import { standInFor } from '../../planner/null-columns.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'
-import { derivedTable } from '../../parser/nodes.ts'
+import { derivedTable, select, star, table } from '../../parser/nodes.ts'
 import { fromsIn, replaceNode } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { summaryOf } from './summary-sql.ts'
@@ -46,8 +45,7 @@ export const summarizeInParts: OptimizerRule = {
       { how: 'merge', what: 'SUMMARIZE', parts: 1, sql, columns: merged, inputs: [allOf(view, parts)] },
       context,
     )
-    const rows = await standInFor((await binder.parse(sql))!, await catalog.add(result), context)
-    replaceNode(from, derivedTable(rows, from.alias))
+    replaceNode(from, derivedTable(select([star()], table(await catalog.add(result))), from.alias))
     return query
   },
 }

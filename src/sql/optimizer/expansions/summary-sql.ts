@@ -64,7 +64,9 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
 
   /** Picks the cell for the row's own type. The others are NULL. */
   const text = (some: readonly DataType[], cell: (type: DataType) => string): string =>
-    some.length === 0 ? 'NULL' : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
+    some.length === 0
+      ? 'NULL::VARCHAR'
+      : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
   const merged = [
     'place, sum(total)::BIGINT AS total, sum(n) AS filled',
     `${text(types, type => `min(${own('min', type)})`)} AS low`,
@@ -84,7 +86,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
     `${literalList(columns.map(({ name }) => name))}[place] AS column_name`,
     `${literalList(columns.map(({ type }) => sqlName(type)))}[place] AS column_type`,
     'low AS min, high AS max, estimate AS approx_unique',
-    `${ordered.length === 0 ? 'NULL' : 'mean'} AS avg, ${hasNumber ? 'deviation::VARCHAR' : 'NULL'} AS std`,
+    `mean AS avg, ${hasNumber ? 'deviation' : 'NULL'}::VARCHAR AS std`,
     `${quartile(1)} AS q25, ${quartile(2)} AS q50, ${quartile(3)} AS q75, total AS count`,
     '((1 - filled / nullif(total, 0)) * 100)::DECIMAL(9, 2) AS null_percentage',
   ]
@@ -100,7 +102,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
 
 /** DuckDB rounds their quartiles to integers. A HUGEINT list cannot be shuffled, and the t-digest uses doubles anyway. */
 function hasIntegerQuartiles(type: DataType): boolean {
-  return type.kind === 'decimal' || isSameType(type, HUGEINT) || isSameType(type, UBIGINT)
+  return isSameType(type, HUGEINT) || isSameType(type, UBIGINT)
 }
 
 /** Casts a column to the type of its quartiles. */
@@ -114,12 +116,9 @@ function typeOfMeanTime(type: DataType): DataType {
   return type.kind === 'date' || type.kind === 'timestamp' ? TIMESTAMP : type
 }
 
-/** Times are summed as microseconds, with the infinities as the extreme values. */
+/** Times are summed as microseconds. */
 function summand({ name, type }: TypedColumn): string {
-  if (isNumeric(type)) return name
-  if (isSameType(type, TIME)) return `epoch_us(${name})`
-  const it = `${name}::${sqlName(typeOfMeanTime(type))}`
-  return `CASE WHEN isinf(${it}) THEN if(${it} > 'epoch', 1, -1) * 9223372036854775807 ELSE epoch_us(${it}) END`
+  return isNumeric(type) ? name : `epoch_us(${name}::${sqlName(typeOfMeanTime(type))})`
 }
 
 /** DuckDB rounds a mean time half down. @param own Returns the name of a partial column. */
@@ -133,6 +132,6 @@ function meanOf(type: DataType, own: (prefix: string) => string): string {
   const min = `min(${own('min')})`
   const max = `max(${own('max')})`
   const make = wanted.kind === 'timestamp' ? 'make_timestamp' : 'make_timestamptz'
-  // make_timestamp() cannot construct an infinity.
-  return `CASE WHEN ${min} = ${max} THEN ${min}::${sqlName(wanted)} ELSE ${make}(${micros}) END`
+  const infinite = `CASE WHEN isfinite(${min}) THEN ${max} WHEN isfinite(${max}) OR ${min} = ${max} THEN ${min} END`
+  return `CASE WHEN isinf(${min}) OR isinf(${max}) THEN (${infinite})::${sqlName(wanted)} ELSE ${make}(${micros}) END`
 }

@@ -1,3 +1,4 @@
+import { isCoarseTime } from '../../meanings/averaged-dates.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { planOptimized } from '../../optimizer/plan-optimized.ts'
 import type { OptimizerRule } from '../../optimizer/optimizer-rule.ts'
@@ -46,7 +47,11 @@ export async function planQuery(query: Query, planning: QueryPlanning, depth = 0
   const small = isCostly ? undefined : await planSmall(query, planning)
   if (small !== undefined) return small
   const inputs = plainInputs(query, catalog)
-  if (!isCostly && partsFor(bytesOfAll(inputs), weightOfAll(inputs), planning) === 1)
+  if (
+    !isCostly &&
+    !summarizesDates(query, inputs) &&
+    partsFor(bytesOfAll(inputs), weightOfAll(inputs), planning) === 1
+  )
     return await singleTask(query, inputs, 'one task is enough', planning)
   divideRowGroups(inputs, planning)
   const plan: PlanBranch = (inner, branch) => planQuery(inner, { ...planning, ...branch }, depth)
@@ -136,7 +141,16 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
   const isSmall =
     inputs.length === 0 ||
     (bytesOfAll(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
-  return isSmall ? await singleTask(query, inputs, 'it is small', basics) : undefined
+  if (!isSmall || summarizesDates(query, inputs)) return undefined
+  return await singleTask(query, inputs, 'it is small', basics)
+}
+
+/** DuckDB's own SUMMARIZE fails for a date such as 9999-12-31, so even a small table is summarized in parts. */
+function summarizesDates(query: Query, inputs: readonly Input[]): boolean {
+  return (
+    fromsIn(query).some(from => from.type === 'SHOW_REF' && from.show_type === 'SUMMARY') &&
+    inputs.some(({ columns }) => columns.some(({ type }) => isCoarseTime(type)))
+  )
 }
 
 async function planSmallRest(outer: Query, basics: Basics): Promise<Step | undefined> {

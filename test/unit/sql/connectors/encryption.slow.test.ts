@@ -146,10 +146,21 @@ describe.runIf(testsPostgres)('a server that admits some roles only with TLS, an
         `ca -config ca.cnf -cert server.crt -keyfile server.key ${command}`.split(' '),
         { cwd },
       )
+    // OpenSSL does not look for a trusted root in the list, so the server gets a certificate that the root has signed.
+    const request =
+      'req -x509 -key server.key -CA server.crt -CAkey server.key -subj /CN=leaf -addext subjectAltName=IP:127.0.0.1 -out leaf.crt'
+    await promisify(execFile)('openssl', request.split(' '), { cwd })
+    const serve = async (file: string): Promise<void> => {
+      await postgres().client.query(`alter system set ssl_cert_file = '${file}'`)
+      await postgres().client.query('select pg_reload_conf()')
+      await expect.poll(() => valuesOf(postgres().client, 'show ssl_cert_file')).toEqual([file])
+    }
+    await serve(join(cwd, 'leaf.crt'))
+    onTestFinished(() => serve(certificate))
     const url = urlOf('either', `sslrootcert=${certificate}&sslcrl=${join(cwd, 'list')}`)
     await authority('-gencrl -crldays 1 -out list')
     expect(await usesTls(url)).toBe(true)
-    await authority('-revoke server.crt')
+    await authority('-revoke leaf.crt')
     await authority('-gencrl -crldays 1 -out list')
     await expect(usesTls(url)).rejects.toThrow(/revoked/)
     await expect(usesTls(`${url}&sslcrl=${certificate}`)).rejects.toThrow(/CRL/)

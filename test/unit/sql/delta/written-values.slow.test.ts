@@ -133,9 +133,8 @@ test.each([`time '10:00'`, 'interval 1 day', `[bit '01']`, '(1, 2)', 'union_valu
   },
 )
 
-test('a cast to a list of ENUM fails with a suggested alternative', async () => {
-  await expect(insert('/refused', `['a']::enum('a')[]`)).rejects.toThrow('cast the items')
-  await insert('/enums', `list_transform(['a'], lambda v: v::ENUM('a', 'b'))`)
+test('a list of ENUM is stored as texts', async () => {
+  await insert('/enums', `['a']::enum('a')[]`)
   expect(await texts(`from '/enums'`)).toEqual([{ v: '[a]' }])
 })
 

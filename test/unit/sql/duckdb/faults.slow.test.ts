@@ -18,7 +18,7 @@ const TABLES = {
 }
 
 /** Queries that meet each fault. */
-const CASES: Record<FaultName, [string, ...string[]]> = {
+const CASES: Record<Exclude<FaultName, 'unspilledTopN'>, [string, ...string[]]> = {
   castInReader: [`select try_cast(s as int) as n from texts`],
   roundedAverage: [
     `select avg(id * 123456789123456789::hugeint) = 6111111061611111000::double as same from t`,
@@ -159,6 +159,19 @@ describe.for(Object.entries(CASES))('%s', ([, queries]) => {
     const pivot = `pivot (select 1 as a, 2 as b) on a using sum(b) filter (b > 0)`
     await check(`select q.* from (${sql}) q, (${pivot})`, {}, sql)
   })
+})
+
+test('the first rows of many keys spill, which they would not with top_n_window_elimination', async () => {
+  await using database = await Database.open({})
+  database.directory()
+  database.discard()
+  await database.set('memory_limit', '100MB')
+  const rows =
+    'select range as k, md5(range::text) || md5((-range)::text) as s, hash(range) as ts from range(2000000)'
+  const sql = `select count(s) from (from (${rows}) qualify row_number() over (partition by k order by ts) <= 2)`
+  expect(await database.rows(sql)).toEqual([[2_000_000n]])
+  await database.set('disabled_optimizers', '')
+  await expect(database.rows(sql)).rejects.toMatchObject({ kind: 'Out of Memory' })
 })
 
 test('DuckDB still has its fault in the sum of BIGNUMs, or else long-numerics.ts can use it', async () => {

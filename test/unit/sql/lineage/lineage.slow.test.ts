@@ -76,7 +76,7 @@ test(`instants pass through all of DuckDB's functions that return them`, async (
     map([1], [ts]), 1; ts, 1, 1; [ts], 1, 1; ts, ts, interval 1 day`.split(';')
   // timezone() turns either kind of time into the other.
   const names =
-    await database.rows(`select distinct function_name from duckdb_functions() where function_name <> 'timezone' and (
+    await database.rows(`select distinct function_name from duckdb_functions() where function_name not in ('timezone', '__internal_barrier') and (
     function_type = 'macro' and regexp_matches(macro_definition, 'list_|arr|CASE|[+]') or regexp_matches(return_type, 'ANY|TIMESTAMP WITH|\\b[TKV]\\b|STRUCT|MAP|LIST|ARRAY'))`)
   const wrong = []
   let compared = 0

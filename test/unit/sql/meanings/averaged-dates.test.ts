@@ -22,3 +22,9 @@ test('averages keep their names, and those of numbers their type', async () => {
     { name: 'avg("year"(due))', type: 'DOUBLE' },
   ])
 })
+
+test('SUMMARIZE takes the dates of a small table beyond the year 2262', async () => {
+  expect(await mesh.sql(`select avg, max from (summarize select due from '/t.csv')`).collect()).toEqual([
+    { avg: '6009-12-31 00:00:00', max: '9999-12-31' },
+  ])
+})

@@ -207,7 +207,7 @@ test.each([
   ],
   [
     'medians are partitioned by the group key',
-    `select upper(item) as i, median(units), string_agg(id, '' order by -id) from sales group by i order by i`,
+    `select upper(item) as i, median(units), string_agg(id, '' order by -id) as ids from sales group by i order by i`,
     /by key \(2 tasks\): groups/,
   ],
   [
@@ -269,8 +269,8 @@ test.each([
   ['sample', `select count(*) from (from sales using sample reservoir(10 rows) repeatable (1))`],
   ['COLLATE', `select count(*) from (select distinct item collate nocase from sales)`],
   ['rows around it', `select (select sum(units)) from sales`],
-  ['cannot be shuffled', `select [id::hugeint << 100] from sales order by id limit 2`],
-  ['cannot be shuffled', `select len(list((shop, item))), mad(id) from sales where weight < 1e400`],
+  ['cannot be shuffled', `select [id::hugeint << 100] as l from sales order by id limit 2`],
+  ['cannot be shuffled', `select len(list((shop, item))) as n, mad(id) from sales where weight < 1e400`],
   ['does not print', `select 1. * sum(units) as n from sales`],
   ['PIVOT', `pivot sales on shop in (select 1) using sum(units) group by item order by item`],
 ])('a query runs in a single task, and explain() gives the reason: %s', async (reason, sql) => {
