@@ -37,6 +37,11 @@ export function hasBareNull(query: Query): boolean {
   return queriesIn(query).some(each => each.type === 'SELECT_NODE' && each.select_list.some(isNullLiteral))
 }
 
+/** Whether a column of the result is an untyped NULL. */
+export async function hasNullColumn(query: Query, binder: Binder): Promise<boolean> {
+  return hasBareNull(query) && (await boundTypes(query, binder)).some(({ kind }) => kind === 'null')
+}
+
 /** DESCRIBE would say INTEGER. */
 async function boundTypes(query: Query, binder: Binder): Promise<DataType[]> {
   const noRows = `FROM (${await binder.print(query)}) LIMIT 0`

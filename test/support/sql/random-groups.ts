@@ -159,11 +159,12 @@ export function nullColumns(dice: Dice): string {
 
 export function summaries(dice: Dice): string {
   const { sql, over } = sourceOf(dice)
-  const items = dice.several(
-    1,
-    3,
-    at => `${over.value('small', 'decimal', 'text', 'date', 'flag').sql} as c${at}`,
-  )
+  const items = dice.several(1, 3, at => {
+    const value = over.value('small', 'decimal', 'text', 'date', 'flag')
+    // The reference fails to average later dates.
+    const early = `if(${value.sql} > date '2200-01-01', date '2200-01-01', ${value.sql})`
+    return `${value.kind === 'date' ? early : value.sql} as c${at}`
+  })
   // The last digits of a mean or a deviation depend on the order of rows.
   const rough = 'try_cast("avg" as double), case when "avg" like \'% %\' then "avg" end, std::double'
   return `select * exclude ("avg", std), ${rough} from (summarize select ${items.join(', ')} ${sql})`

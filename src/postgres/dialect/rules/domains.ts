@@ -26,8 +26,9 @@ export function logarithm(base: Value, double: Value): string {
   return reusing([base, double], (b, x) =>
     checked(
       `log(${b}, ${x})`,
+      `WHEN ${b} IS NULL OR ${x} IS NULL THEN NULL`,
       ...[b, x].flatMap(each => failuresOf('log', each)),
-      failWhen(`${b} = 1 AND ${x} IS NOT NULL`, 'divisionByZero', 'division by zero'),
+      failWhen(`${b} = 1`, 'divisionByZero', 'division by zero'),
     ),
   )
 }

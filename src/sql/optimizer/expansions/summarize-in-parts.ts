@@ -1,9 +1,10 @@
 import { renamed } from '../../duckdb/sql-text.ts'
 import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
+import { hasNullColumn, standInFor } from '../../planner/null-columns.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'
-import { derivedTable, select, star, table } from '../../parser/nodes.ts'
+import { derivedTable } from '../../parser/nodes.ts'
 import { fromsIn, replaceNode } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { summaryOf } from './summary-sql.ts'
@@ -24,6 +25,8 @@ export const summarizeInParts: OptimizerRule = {
     const from = fromsIn(query).find(each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY')
     if (from?.type !== 'SHOW_REF' || from.query === null) return undefined
     if (!(await knowsDistinctCount(binder))) return undefined
+    // DuckDB's summary shows the type of an untyped NULL, which no shuffle keeps.
+    if (await hasNullColumn(from.query, binder)) return undefined
     const columns = await binder.describe(from.query)
     checkExchangeable(columns)
     const { values, partial, merge } = summaryOf(columns)
@@ -45,7 +48,8 @@ export const summarizeInParts: OptimizerRule = {
       { how: 'merge', what: 'SUMMARIZE', parts: 1, sql, columns: merged, inputs: [allOf(view, parts)] },
       context,
     )
-    replaceNode(from, derivedTable(select([star()], table(await catalog.add(result))), from.alias))
+    const rows = await standInFor((await binder.parse(sql))!, await catalog.add(result), context)
+    replaceNode(from, derivedTable(rows, from.alias))
     return query
   },
 }

@@ -64,9 +64,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
 
   /** Picks the cell for the row's own type. The others are NULL. */
   const text = (some: readonly DataType[], cell: (type: DataType) => string): string =>
-    some.length === 0
-      ? 'NULL::VARCHAR'
-      : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
+    some.length === 0 ? 'NULL' : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
   const merged = [
     'place, sum(total)::BIGINT AS total, sum(n) AS filled',
     `${text(types, type => `min(${own('min', type)})`)} AS low`,
@@ -86,7 +84,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
     `${literalList(columns.map(({ name }) => name))}[place] AS column_name`,
     `${literalList(columns.map(({ type }) => sqlName(type)))}[place] AS column_type`,
     'low AS min, high AS max, estimate AS approx_unique',
-    `mean AS avg, ${hasNumber ? 'deviation' : 'NULL'}::VARCHAR AS std`,
+    `${ordered.length === 0 ? 'NULL' : 'mean'} AS avg, ${hasNumber ? 'deviation::VARCHAR' : 'NULL'} AS std`,
     `${quartile(1)} AS q25, ${quartile(2)} AS q50, ${quartile(3)} AS q75, total AS count`,
     '((1 - filled / nullif(total, 0)) * 100)::DECIMAL(9, 2) AS null_percentage',
   ]

@@ -52,7 +52,7 @@ test.for([
     `select * exclude (std) from (summarize select day, ts, ts::time as t, ts::timestamptz as z, [n] as l, if(id = 3, 'infinity', day) as d from m where id % 20 = 3)`,
   ],
   [/partial summaries/, `summarize select kind, kind from m`],
-  [/partial summaries/, `summarize select kind, null as note from m`],
+  [/partial summaries/, `summarize select kind, null::int as note from m`],
 ] as const)('the plan matches %s and the result is correct: %s', async ([steps, sql]) => {
   expect(await checked(sql)).toMatch(steps)
 })
