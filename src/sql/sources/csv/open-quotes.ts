@@ -7,7 +7,7 @@ import { reader } from '../../duckdb/sql-text.ts'
 import type { Staged } from '../files/joined-files.ts'
 
 /**
- * The sequential CSV reader of DuckDB 1.5 drops all that follows a quote that is never closed, without an error. Such a file
+ * DuckDB's sequential CSV reader drops all that follows a quote that is never closed, without an error. Such a file
  * needs a parallel reader of its own.
  */
 
