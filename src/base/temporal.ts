@@ -14,7 +14,10 @@ export interface TemporalOf<Name extends string> {
   toJSON(): string
 }
 
+/** The types that name a day or a moment. */
 type TimeName = 'PlainDate' | 'PlainDateTime' | 'Instant' | 'ZonedDateTime'
+
+/** All eight types. */
 type TemporalName = TimeName | 'PlainTime' | 'PlainYearMonth' | 'PlainMonthDay' | 'Duration'
 
 /** The `Temporal` values that are saved as dates and timestamps. */
