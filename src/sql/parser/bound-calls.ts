@@ -18,7 +18,9 @@ const serializedCall = z.object({
   qname: z.object({ path: z.array(z.string()) }),
   query_location: z.number().default(Infinity),
   arguments: z.unknown(),
-  children: z.array(z.looseObject({ return_type: z.looseObject({ id: z.string() }).exactOptional() })).default([]),
+  children: z
+    .array(z.looseObject({ return_type: z.looseObject({ id: z.string() }).exactOptional() }))
+    .default([]),
 })
 
 /** Undefined if the query is invalid, or DuckDB cannot serialize its plan. */
