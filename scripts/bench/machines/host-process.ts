@@ -16,7 +16,7 @@ export class HostProcess<Request extends object, Reply> implements Disposable {
     child.once('exit', code => this.#exit.abort(new Error(`it ended with ${code}`)))
   }
 
-  async ask(request: Request): Promise<Reply> {
+  async ask<Answer extends Reply = Reply>(request: Request): Promise<Answer> {
     const signal = AbortSignal.any([this.#exit.signal, AbortSignal.timeout(TIMEOUT_MS)])
     this.#child.send(request)
     const [reply] = await once(this.#child, 'message', { signal }).catch((cause: unknown) => {

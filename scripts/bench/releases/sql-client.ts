@@ -11,7 +11,7 @@ import type { Steps } from './sql-client-main.ts'
  */
 export class SqlClient implements Disposable {
   readonly pid: number
-  readonly #process: HostProcess<{ step: keyof Steps; args: unknown[] }, { result: never }>
+  readonly #process: HostProcess<{ step: keyof Steps; args: unknown[] }, unknown>
 
   private constructor({ program, directory }: BenchMesh) {
     const child = fork(join(import.meta.dirname, 'sql-client-main.ts'), [program, directory], {
@@ -34,7 +34,7 @@ export class SqlClient implements Disposable {
     step: Step,
     ...args: Parameters<Steps[Step]>
   ): Promise<Awaited<ReturnType<Steps[Step]>>> {
-    return (await this.#process.ask({ step, args })).result
+    return (await this.#process.ask<{ result: Awaited<ReturnType<Steps[Step]>> }>({ step, args })).result
   }
 
   [Symbol.dispose](): void {

@@ -109,7 +109,11 @@ function checkOutput(block: ReadmeBlock, output: string, shown: string | undefin
     .map(line => line.trimEnd())
     .join('\n')
     .trimEnd()
-  const pattern = shown.trimEnd().split('…').map(RegExp.escape).join('[^]*')
+  const pattern = shown
+    .trimEnd()
+    .split('…')
+    .map(part => RegExp.escape(part))
+    .join('[^]*')
   // `toBe` prints a readable difference, which a pattern would not.
   if (!new RegExp(`^${pattern}$`).test(printed)) expect(printed, `line ${block.line}`).toBe(shown.trimEnd())
 }

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { containsKind, DOUBLE, INSTANT, JS_NUMBER, TIMESTAMP } from '../../../src/rows/types/data-type.ts'
 import { declaredName, isDeclarable, parseDeclaredType } from '../../../src/rows/types/declared-types.ts'
 import { deltaName, parseDeltaScalar } from '../../../src/rows/types/delta-types.ts'
-import { isSameType, parseSqlType, sqlName } from '../../../src/rows/types/duckdb-types.ts'
+import { castName, isSameType, parseSqlType } from '../../../src/rows/types/duckdb-types.ts'
 import { Database } from '../../../src/sql/duckdb/database.ts'
 
 test("each of DuckDB's types is parsed, and printed as DuckDB prints it", async () => {
@@ -20,8 +20,12 @@ test("each of DuckDB's types is parsed, and printed as DuckDB prints it", async 
   const described = await database.rows(`DESCRIBE SELECT *, ${odd.join(', ')} FROM test_all_types()`)
   const names = described.map(([, type]) => type)
   expect(names.length).toBeGreaterThan(50)
-  expect(names.map(name => sqlName(parseSqlType(name)))).toEqual(names)
-  expect(names.filter(name => containsKind(parseSqlType(name), 'opaque'))).toEqual(['GEOMETRY'])
+  expect(names.map(name => castName(parseSqlType(name)))).toEqual(names)
+  expect(names.filter(name => containsKind(parseSqlType(name), 'opaque'))).toEqual([
+    'TIMESTAMPTZ_NS',
+    'STRUCT',
+    'GEOMETRY',
+  ])
 })
 
 test('the name of a field is not taken for a type', () => {

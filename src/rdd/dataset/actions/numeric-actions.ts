@@ -51,7 +51,7 @@ export async function histogram<B extends Bound>(
   if (bounds.length < 2 || bounds.some((bound, i) => i > 0 && !(compareValues(bound, bounds[i - 1]) > 0))) {
     // If all values are equal, there is a single bucket of zero width.
     if (!(typeof buckets === 'number' && bounds.length === 2)) {
-      throw invalid(`histogram() needs two or more ascending bounds, not ${bounds.join(', ')}`)
+      throw invalid(`histogram() needs two or more ascending bounds, not ${bounds.map(String).join(', ')}`)
     }
   }
   const action: ResultAction<number[]> = {

@@ -5,7 +5,7 @@ import { argumentsAt, isSign, isWord } from '../tokens.ts'
 import type { ComparisonType, Expression, ExpressionOf, FunctionCall, WindowCall } from '../tree.ts'
 import { quotedIfNeeded } from './keywords.ts'
 import { clauseText, listText, orderText, queryText, type ExpressionPrinter } from './query-text.ts'
-import { constantText, typeText } from './value-text.ts'
+import { itemId, constantText, typeText } from './value-text.ts'
 import type { WrittenText } from './written-text.ts'
 
 /**
@@ -35,6 +35,12 @@ const SYNTAX_FUNCTIONS =
   /^(?:list_(?:value|apply|filter)|struct_(?:pack|extract)|map|row|timezone|i?like_escape)$/
 /** The units of EXTRACT that are keywords, and so are normalized. */
 const UNITS = /^(year|quarter|month|week|day|hour|minute|(?:milli|micro)?second|decade|century|millennium)s?$/
+
+/** The types that may be written with parameters, by their ids. */
+const WITH_PARAMETERS = new Map([
+  ...['DECIMAL', 'VARCHAR', 'BIT'].map(id => [id, id] as const),
+  ...['', '_S', '_MS', '_NS'].map(unit => [`TIMESTAMP${unit}`, 'TIMESTAMP'] as const),
+])
 
 /** Whether special syntax has made a call. DuckDB 1.5 put such calls in the schema `main`. */
 export function isSpecialSyntax(call: FunctionCall, written: WrittenText): boolean {
@@ -133,8 +139,8 @@ export class ItemPrinter implements ExpressionPrinter {
     if (!this.isAsWritten || at === undefined) return typeText(cast.cast_type, this.#spelling === 'reparsed')
     // The tree has filled in or dropped the parameters of these types.
     const text = typeText(cast.cast_type, true)
-    const [whole, name] = /^"?(DECIMAL|VARCHAR|BIT|TIMESTAMP(?!.*ZONE))[^[]*/.exec(text) ?? []
-    if (whole === undefined) return text
+    const name = WITH_PARAMETERS.get(itemId(cast.cast_type))
+    if (name === undefined) return text
     const { tokens } = this.#written
     const isCall = isWord(tokens[at], 'cast', 'try_cast')
     const { close } = isCall ? argumentsAt(tokens, at + 1) : { close: at }
@@ -145,7 +151,7 @@ export class ItemPrinter implements ExpressionPrinter {
       isWord(tokens[start], 'char', 'character', 'bit') && !isWord(tokens[start + 1], 'varying') ? '1' : ''
     const parameters = given.map(({ value }) => value).join(', ') || implied
     if (parameters === '' && name === 'TIMESTAMP') return text
-    return text.replace(whole, parameters === '' ? name! : `${name}(${parameters})`)
+    return text.replace(/^[^[]*/, parameters === '' ? name : `${name}(${parameters})`)
   }
 
   #operator({ type, children }: ExpressionOf<'OPERATOR'>): string {

@@ -26,6 +26,11 @@ const typeInfo = z
   .partial()
 const hugeInteger = z.object({ upper: z.unknown(), lower: z.unknown() })
 
+/** The id of a type, or of the innermost items of a list. */
+export function itemId({ id, type_info: given }: Constant['type']): string {
+  return id === 'LIST' || id === 'ARRAY' ? itemId(typeInfo.parse(given).child_type!) : id
+}
+
 /** @param isParsed Whether DuckDB 1.5 had the type from its parser, instead of a serialized tree. */
 export function typeText({ id, type_info: given }: Constant['type'], isParsed: boolean): string {
   const { child_type: item, child_types: fields = [], ...info } = typeInfo.parse(given ?? {})

@@ -76,12 +76,24 @@ describe.each<[string, (all: object[]) => RDD<object>]>([
   test('are text beside text or another Temporal type, and fit beside a Date', async () => {
     const all = [
       { a: day, b: day, c: day },
-      { a: 'never', b: ROW.wall, c: new Date(5) },
+      { a: 'never', b: ROW.wall, c: new Date(0) },
     ]
     expect(await rows('from r', { tables: { r: rdd(all) } })).toEqual([
       ['2025-06-01', '2025-06-01', new Date('2025-06-01')],
-      ['never', TEXTS['wall'], new Date(5)],
+      ['never', TEXTS['wall'], new Date(0)],
     ])
+  })
+
+  test('keep their day beside a Date, and an instant is no day', async () => {
+    const daysOf = (other: Date) =>
+      rows('select day(v)::int from r', {
+        timeZone: 'America/New_York',
+        tables: { r: rdd([{ v: day }, { v: other }]) },
+      })
+    expect(await daysOf(new Date('2025-06-09'))).toEqual([[1], [9]])
+    await expect(daysOf(new Date('2025-06-09T12:00Z'))).rejects.toThrow(/DATE/)
+    const v = Temporal.ZonedDateTime.from('2024-06-01T20:00[America/New_York]')
+    await expect(rdd([{ v }]).saveAsTable('t', { types: { v: 'DATE' } })).rejects.toThrow(/DATE/)
   })
 
   test('stay text in the text columns of a table', async () => {

@@ -132,7 +132,8 @@ function withTemporal(known: ColumnKind, kind: ColumnKind, column: string): Colu
   if (has('wallClock') && has('wallClockNs')) return 'wallClockNs'
   if (has('instantNs') && (has('instant') || has('date'))) return 'instantNs'
   if (has('date') && has('instant')) return 'instant'
-  if (has('date') && has('day')) return 'date'
+  // As an instant, a day would begin on the day before in the west. The writer refuses a `Date` that is no day.
+  if (has('date') && has('day')) return 'day'
   return commonKind(isTemporalKind(known) ? 'text' : known, isTemporalKind(kind) ? 'text' : kind, column)
 }
 

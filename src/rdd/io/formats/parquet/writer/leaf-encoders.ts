@@ -1,4 +1,4 @@
-import { asDate, isTemporalTime, microsecondsOf } from '../../../../../base/temporal.ts'
+import { asDate, isTemporalTime, microsecondsOf, temporalType } from '../../../../../base/temporal.ts'
 import type { DecimalType } from '../../../../../rows/types/data-type.ts'
 import type { DeclaredScalar } from '../../../../../rows/types/declared-types.ts'
 import { textOf } from '../../json-text.ts'
@@ -98,6 +98,8 @@ function putUuid(leaf: LeafColumn, value: unknown): boolean {
 }
 
 function putDays(leaf: LeafColumn, value: unknown): boolean {
+  // Midnight UTC is another day in its own zone, or in that of the query.
+  if (isTemporalTime(value) && temporalType(value).sql === 'timestamptz') return false
   const days = millisecondsOf(value) / DAY_MS
   if (Number.isInteger(days)) leaf.addInt32(days)
   return Number.isInteger(days)
