@@ -59,11 +59,12 @@ export async function programFiles(file: string): Promise<ProgramFiles> {
 /** Has Node parse and link a module and its static imports. An earlier import throws, so none of them is evaluated. */
 async function link(path: string): Promise<void> {
   const moduleOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`
-  const imports = [moduleOf(`throw '${LINKED}'`), pathToFileURL(path).href]
+  // Node would print a thrown string's place to stderr.
+  const imports = [moduleOf(`throw new Error('${LINKED}')`), pathToFileURL(path).href]
   try {
     await import(moduleOf(imports.map(url => `import ${JSON.stringify(url)}`).join('\n')))
   } catch (error) {
-    if (error !== LINKED) throw error
+    if (!Error.isError(error) || error.message !== LINKED) throw error
   }
 }
 
