@@ -114,7 +114,9 @@ async function firstThatBinds(
   binder: Binder,
 ): Promise<DataType | undefined> {
   for (const type of CANDIDATES) {
-    const typed = { ...(await binder.expression(`NULL::${sqlName(type)}`)), alias: parameter.alias }
+    // round() refuses NULL as its number of decimals.
+    const value = type.kind === 'integer' ? '1' : 'NULL'
+    const typed = { ...(await binder.expression(`${value}::${sqlName(type)}`)), alias: parameter.alias }
     if (
       (await binder.failureOf(copied(query, node => (node === parameter ? typed : undefined)))) === undefined
     )
