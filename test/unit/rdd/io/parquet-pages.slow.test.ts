@@ -145,9 +145,12 @@ describe('the length of an RLE run', () => {
 })
 
 test.each([`(1, 'a')`, '(1, (2, 3))', `[{nested: (1, 'a')}]`])(
-  'a struct without field names, %s, fails with a specific error even with ignoreCorruptFiles',
+  'a struct whose fields have one name, %s, fails with a specific error even with ignoreCorruptFiles',
   async value => {
     await using mesh = await meshWith(`select 7 as id, ${value} as pair`)
+    // Earlier versions of DuckDB gave all fields of such a struct the empty name.
+    const written = Buffer.from(mesh.files.read('/f.parquet')).toString('latin1')
+    mesh.files.write('/f.parquet', Buffer.from(written.replaceAll('element2', 'element1'), 'latin1'))
     await expect(mesh.parquet('/f.parquet', { ignoreCorruptFiles: true }).collect()).rejects.toMatchObject({
       code: 'BAD_CONTENT',
       message: expect.stringContaining(

@@ -86,7 +86,7 @@ test.for([
   ['select p.size, to_json(p) from t', ALL],
   ['select p.size, p.to_json() as j from t', ALL],
   ['select p.* from t where p.size = 1', ALL],
-  ['select ref from (select unnest(p) from t where p.size = 1)', ALL],
+  ['select ref from (select unnest(p) from t where p.size = 1)', 'Size ref'],
   ['select count(distinct p), max(p.size) from t', ALL],
   ['select p.size from (select distinct p from t)', ALL],
   ['select p.size from (select p from t group by 1)', ALL],
