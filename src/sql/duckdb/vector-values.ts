@@ -55,7 +55,7 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     return new Uint32Array(buffer, byteOffset, 4 * size)
   }
   if (type.typeId === duckdb.DuckDBTypeId.SQLNULL) return rows.map(() => null)
-  if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(reader, entries(), rows)
+  if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(reader, handle, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
     const items = api.list_vector_get_child(handle)
     const count = api.list_vector_get_size(handle)
@@ -72,6 +72,11 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     const { buffer, byteOffset } = api.vector_get_data(handle, 4 * size)
     const numbers = new Int32Array(buffer, byteOffset, size)
     return rows.map(row => numbers[row])
+  }
+  if (type.typeId === duckdb.DuckDBTypeId.BIGINT) {
+    const { buffer, byteOffset } = api.vector_get_data(handle, 8 * size)
+    const bigints = new BigInt64Array(buffer, byteOffset, size)
+    return rows.map(row => convert(bigints[row]!))
   }
   if (type.typeId === duckdb.DuckDBTypeId.FLOAT || type.typeId === duckdb.DuckDBTypeId.DOUBLE) {
     const isSingle = type.typeId === duckdb.DuckDBTypeId.FLOAT
@@ -102,36 +107,59 @@ function lists(words: Uint32Array, rows: number[], itemsAt: (indices: number[]) 
   return rows.map(row => items.slice(next, (next += words[4 * row + 2]!)))
 }
 
-function strings({ api, slicesText }: ColumnReader, words: Uint32Array, rows: number[]): string[] {
+function strings(
+  { api, slicesText }: ColumnReader,
+  handle: Bindings.Vector,
+  words: Uint32Array,
+  rows: number[],
+): string[] {
   const inlined = textDecoderOf(words)
   let run = { text: inlined, start: 0, last: -1 }
-  return rows.map((row, index) => {
-    const at = ENTRY_BYTES * row
+  const values: string[] = []
+  /** The first row of each run, by the low half of its pointer. The values of a dictionary repeat their pointers. */
+  const firstRows = new Map<number, number>()
+  for (let index = 0; index < rows.length; index++) {
+    const row = rows[index]!
     const length = words[4 * row]!
-    if (length <= INLINED_BYTES_MAX) return inlined(at + 4, at + 4 + length)
+    if (length <= INLINED_BYTES_MAX) {
+      values.push(inlined(ENTRY_BYTES * row + 4, ENTRY_BYTES * row + 4 + length))
+      continue
+    }
+    const pointer = words[4 * row + 2]!
     if (index > run.last) {
+      const earlier = firstRows.get(pointer | 0)
+      const other = earlier === undefined ? -1 : 4 * rows[earlier]!
+      if (earlier !== undefined && words[other] === length && words[other + 3] === words[4 * row + 3]) {
+        values.push(values[earlier]!)
+        continue
+      }
+      firstRows.set(pointer | 0, index)
       const { last, sizeBytes } = runFrom(words, rows, index)
-      const bytes = bytesFrom(api, words.subarray(4 * row, 4 * row + 4), sizeBytes)
+      const bytes = last === index ? bytesAt(api, handle, row) : bytesFrom(api, words, row, sizeBytes)
       const ascii =
         slicesText && last > index && isAscii(bytes) ? textDecoderOf(bytes)(0, sizeBytes) : undefined
       const text =
         ascii === undefined ? textDecoderOf(bytes) : (from: number, to: number) => ascii.slice(from, to)
-      run = { text, start: words[4 * row + 2]!, last }
+      run = { text, start: pointer, last }
     }
-    const start = words[4 * row + 2]! - run.start
-    return run.text(start, start + length)
-  })
+    values.push(run.text(pointer - run.start, pointer - run.start + length))
+  }
+  return values
+}
+
+function bytesAt(api: typeof Bindings, vector: Bindings.Vector, row: number): Uint8Array {
+  const bytes = api.vector_get_string_data(vector, row)
+  invariant(bytes !== null, 'a string that is read is not null')
+  return bytes
 }
 
 /** Copies the bytes that begin with a long string. The bindings copy one string in a call, so they get a longer entry. */
-function bytesFrom(api: typeof Bindings, entry: Uint32Array, sizeBytes: number): Uint8Array {
+function bytesFrom(api: typeof Bindings, words: Uint32Array, row: number, sizeBytes: number): Uint8Array {
   runVector ??= api.create_vector(api.create_logical_type(api.Type.BLOB), 1)
-  runEntry.set(entry)
   runEntry[0] = sizeBytes
+  for (let word = 1; word < 4; word++) runEntry[word] = words[4 * row + word]!
   api.copy_data_to_vector(runVector, 0, runEntry.buffer, 0, ENTRY_BYTES)
-  const bytes = api.vector_get_string_data(runVector, 0)
-  invariant(bytes !== null, 'the entry of a run of strings is valid')
-  return bytes
+  return bytesAt(api, runVector, 0)
 }
 
 /** The long strings from `rows[first]` on that follow each other in memory. One call fetches them. */
