@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Application } from 'typedoc'
+import { Application, TypeDocReader } from 'typedoc'
 import { brokenLinks } from './broken-links.ts'
 import { searchHeadings } from './heading-search.ts'
 import { writeSitePages } from './site-pages.ts'
@@ -12,11 +12,15 @@ const SITE = join(import.meta.dirname, '../../site')
 
 using work = mkdtempDisposableSync(join(tmpdir(), 'shoal-site-'))
 const { index, documents } = await writeSitePages(work.path)
-const app = await Application.bootstrap({
-  options: join(import.meta.dirname, 'site.jsonc'),
-  readme: index,
-  projectDocuments: documents,
-})
+// The site compiles nothing, and TypeDoc's older compiler would refuse the target in tsconfig.json.
+const app = await Application.bootstrap(
+  {
+    options: join(import.meta.dirname, 'site.jsonc'),
+    readme: index,
+    projectDocuments: documents,
+  },
+  [new TypeDocReader()],
+)
 searchHeadings(app)
 const project = await app.convert()
 if (project !== undefined) {
