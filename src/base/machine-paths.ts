@@ -1,7 +1,7 @@
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 
 type PlatformPath = typeof path.posix
-import { fileURLToPath } from 'node:url'
 
 /**
  * Converts between the paths of Windows and those with slashes, which peers, archives and patterns use.
