@@ -1,6 +1,6 @@
 import { refuse } from '../refusal.ts'
 import { checkKey } from '../rules/comparisons.ts'
-import { extremeOf, hasOwnOrdering } from '../rules/times/comparable.ts'
+import { extremeOf, hasOwnExtreme } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { arrayOf, unified } from '../values/common-shape.ts'
 import { decodeConstant } from '../values/constants.ts'
@@ -125,7 +125,7 @@ function condition(sql: string): Value {
 }
 
 function oneOf(callee: 'coalesce' | 'greatest' | 'least', values: readonly Value[]): Value {
-  if (callee !== 'coalesce' && hasOwnOrdering(values[0]!)) return extremeOf(callee, values)
+  if (callee !== 'coalesce' && hasOwnExtreme(values[0]!)) return extremeOf(callee, values)
   const args = unified(values)
   return new Value(`${callee}(${args.join(', ')})`, args[0]!.shape)
 }

@@ -223,9 +223,10 @@ describe('queries', () => {
   })
 
   test.each([
-    `i, ${comparisons('i', `interval '4 hours'`)}, i in ('4 hours', '30 days'), greatest(i, '270 min'), least(i, null), rank() over (order by i desc) from spans order by i`,
+    `i, ${comparisons('i', `interval '4 hours'`)}, i in ('4 hours', '30 days'), greatest(i, '270 min'), greatest(i, '1 day'), least(i, '40 days', '720 hours'), greatest(array[i], array[interval '1 day']), least(i, null), rank() over (order by i desc) from spans order by i`,
     `i in (select interval '4 hours'), i > all (select interval '4 hours'), sum(i) over (order by i), min(i) over () from spans order by i`,
     'distinct i from spans order by i',
+    'sum(distinct i), avg(distinct i) from spans',
     'i from spans union all select -i from spans order by 1',
     'distinct on (i) i, d from spans order by i',
     'i, count(*), count(distinct i), mode() within group (order by i) from spans group by i order by i',
@@ -255,7 +256,6 @@ describe('queries', () => {
     [`to_char(i, 'HH24')`, 'cast it to text', 'i::text'],
     [`z - 'infinity'`, 'isfinite', `case when isfinite(date 'infinity') then z - 'infinity' end`],
     [`generate_series(z, z, '1 day 12 hours')`, 'one unit', `generate_series(z, z, '36 hours')`],
-    ['sum(distinct i)', 'subquery', '(select sum(i) from (select distinct i from spans) s)'],
     [
       `make_timestamptz(2024, 1, 1, 0, 0, 0, '+02')`,
       'name',

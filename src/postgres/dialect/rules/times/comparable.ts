@@ -39,12 +39,17 @@ function amongDates(instant: Value): Value {
   return new Value(`(${day} + to_seconds(${side}))`, 'timestamp')
 }
 
-/** For values that have their own ordering. */
+/** Whether `extremeOf` must replace DuckDB's `greatest` and `least`, which also put `1 day` above `100 hours`. */
+export function hasOwnExtreme(value: Value): boolean {
+  return hasOwnOrdering(value) || value.type === 'interval' || value.type === '_interval'
+}
+
+/** Of equal values, it takes the first. */
 export function extremeOf(callee: 'greatest' | 'least', given: readonly Value[]): Value {
   const values = unified(given)
   const sql = reusing(values, (...all) => {
     const keys = all.map(orderingOf).join(', ')
-    return `list_extract([${all.join(', ')}], list_position([${keys}], ${callee}(${keys})))`
+    return `list_extract([${all.join(', ')}], list_position([${keys}], ${callee === 'least' ? 'list_min' : 'list_max'}([${keys}])))`
   })
   return new Value(sql, values[0]!.shape)
 }
