@@ -102,7 +102,7 @@ shoal up --dir "$work" --peers 1 --workers 1 --no-http --postgres >/dev/null
 shoal sql "create table hidden (n int); create table sales as select i::int as id, ['north', 'south'][i % 2 + 1] as shop,
   (i / 4)::decimal(9, 2) as price, timestamptz '2026-01-01 00:00:00.000001+00' + to_days(i) as sold, [i, null] as pair from range(90) r(i)"
 shoal sql -- "$(cat "$here/compared/library.sql")"
-analyst=$(shoal reader add analyst --tables sales)
-librarian=$(shoal reader add librarian --tables people,authors,books,reviews --dialect postgres)
+analyst=$(shoal reader add analyst --tables sales --dialect shoal)
+librarian=$(shoal reader add librarian --tables people,authors,books,reviews)
 
 for client; do "run_$client"; done

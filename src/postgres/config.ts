@@ -60,7 +60,7 @@ export const POSTGRES = {
   queryTablesMax: 500,
 } as const
 
-/** The database of each dialect. Both have the same tables, and any other name means the first. */
+/** The database of each dialect. Both have the same tables, and any other name means `shoal_pg`. */
 export const DATABASES = { shoal: 'shoal', postgres: 'shoal_pg' } as const
 
 export type Dialect = keyof typeof DATABASES

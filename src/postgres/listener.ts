@@ -144,7 +144,7 @@ export class PostgresListener implements Disposable {
       socket,
       state,
       user,
-      dialect: startup.parameters.get('database') === DATABASES.postgres ? 'postgres' : 'shoal',
+      dialect: startup.parameters.get('database') === DATABASES.shoal ? 'shoal' : 'postgres',
       processId: key.readInt32BE(),
       backends: new Backends(this.#parts, reader),
     })

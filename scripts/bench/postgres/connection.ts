@@ -8,7 +8,9 @@ interface Connection extends AsyncDisposable {
 
 /** The address of the first peer's listener, with its password. */
 export async function urlOf(bench: BenchMesh): Promise<string> {
-  return JSON.parse(await bench.command('postgres', 'url', '--json', '--peer', bench.peers[0]!.name)).url
+  return JSON.parse(
+    await bench.command('postgres', 'url', '--dialect', 'shoal', '--json', '--peer', bench.peers[0]!.name),
+  ).url
 }
 
 export async function connect(connectionString: string): Promise<Connection> {

@@ -20,7 +20,9 @@ export async function protocols(figures: Figures, { rounds }: { rounds: number }
   await bench.mesh.execute(SALES)
   const peers = await bench.localPeers()
   const { name: peer, http, pid } = peers[0]!
-  const { url, password } = JSON.parse(await bench.command('postgres', 'url', '--json', '--peer', peer))
+  const { url, password } = JSON.parse(
+    await bench.command('postgres', 'url', '--dialect', 'shoal', '--json', '--peer', peer),
+  )
   const spent = (): number => peers.reduce((sum, each) => sum + treeSeconds(each.pid), 0)
   await using connection = await connect(url)
   for (const { name, sql, values, rows, repeats } of CASES) {

@@ -4,7 +4,7 @@ import { duration } from '../settings.ts'
 import { command, type CommandBuilder } from './command-builder.ts'
 
 const ALL_PEERS = 'name every listening peer in the URL, for clients that fail over'
-const DIALECT = 'the SQL of its connections; postgres is for BI tools and ORMs (default: shoal)'
+const DIALECT = 'the SQL of its connections; shoal is that of `shoal sql` (default: postgres)'
 const DIALECTS = ['postgres', 'shoal'] as const
 
 /** Adds the options of the PostgreSQL listener and the result cache to a command that starts peers. */
@@ -37,7 +37,7 @@ export function postgresCommand(): Command {
     )
     .option('--all-peers', ALL_PEERS)
     .choice('--dialect <name>', DIALECT, DIALECTS)
-    .examples(`psql "$(shoal postgres url --dialect postgres)" -c '\\dt'`, 'shoal postgres url --all-peers')
+    .examples(`psql "$(shoal postgres url)" -c '\\dt'`, 'shoal postgres url --all-peers --dialect shoal')
     .runs(async () => (await import('../mesh/readers.ts')).showPostgresUrl)
   return command('postgres', 'Connect PostgreSQL clients to peers that run with --postgres.')
     .examples('shoal postgres url')
@@ -60,7 +60,7 @@ export function readerCommand(): Command {
     .option('--all-peers', ALL_PEERS)
     .choice('--dialect <name>', DIALECT, DIALECTS)
     .examples(
-      `shoal reader add finance --tables 'revenue,report_*' --dialect postgres`,
+      `shoal reader add finance --tables 'revenue,report_*'`,
       'shoal reader add dashboards --tables revenue --timeout 30s',
     )
     .runs(async () => (await import('../mesh/readers.ts')).addReader)

@@ -22,7 +22,6 @@ interface UrlOptions {
   dialect?: Dialect
 }
 
-const DIALECT_ADVICE = `This URL has Shoal's SQL. For BI tools and ORMs, pass --dialect postgres, or change its database to ${DATABASES.postgres}.`
 const NO_LISTENER =
   'no peer serves PostgreSQL clients: restart the peers with --postgres, as in `shoal down; shoal up --postgres`'
 
@@ -39,7 +38,6 @@ export async function showPostgresUrl(
   if (url === undefined) throw invalidOption('--postgres', NO_LISTENER)
   if (settings.json) return printJson({ url, user, password })
   print(url)
-  if (options.dialect === undefined) note(DIALECT_ADVICE)
 }
 
 /** `shoal reader add` */
@@ -71,7 +69,6 @@ export async function addReader(
   print(url ?? `${name}:${password}`)
   note('The password is shown only this once.')
   if (url === undefined) note(`It works for SQL over HTTP, but ${NO_LISTENER}`)
-  else if (options.dialect === undefined) note(DIALECT_ADVICE)
 }
 
 /** `shoal reader list` */
@@ -121,7 +118,7 @@ function patternsOf(list: string): string[] {
 async function urlFor(
   user: string,
   password: string,
-  { allPeers = false, dialect = 'shoal' }: UrlOptions,
+  { allPeers = false, dialect = 'postgres' }: UrlOptions,
   settings: Settings,
 ): Promise<string | undefined> {
   const { status, peers } = await attached(settings, (mesh, signal) => mesh.report({ signal }))

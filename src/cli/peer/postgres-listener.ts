@@ -41,7 +41,7 @@ export async function preparePostgres(
     await writeFile(file, `${port}\n`)
     const isWildcard = at.host === '0.0.0.0' || at.host === '::'
     const host = isWildcard ? (settings.httpHost?.[0] ?? hostOf(peer.addresses()[0] ?? '')) : at.host
-    const url = `postgresql://${hostAndPort(host, port)}/${DATABASES.shoal}${isLoopbackHost(at.host) ? '' : '?sslmode=require'}`
+    const url = `postgresql://${hostAndPort(host, port)}/${DATABASES.postgres}${isLoopbackHost(at.host) ? '' : '?sslmode=require'}`
     peer.tellPostgres(url)
     log.info({ url }, 'serves PostgreSQL clients')
   }

@@ -102,7 +102,7 @@ const peerVitals = documented({
   fullPeers: z.array(z.string()).optional(),
   /** Where it serves HTTP, if it does: `http://10.0.0.1:4040/`. */
   http: z.string().max(1_024).optional(),
-  /** Where it serves PostgreSQL clients, if it does: `postgresql://10.0.0.1:5433/shoal?sslmode=require`. */
+  /** Where it serves PostgreSQL clients, if it does: `postgresql://10.0.0.1:5433/shoal_pg?sslmode=require`. */
   postgres: z.string().max(1_024).optional(),
   /** Its block store. */
   store: documented({

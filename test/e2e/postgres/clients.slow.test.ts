@@ -37,7 +37,7 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     await mesh.up('--peers', '3', '--workers', '1', '--no-http', '--postgres', ...tls)
     expect(await mesh.run('sql', SALES)).toMatchObject({ code: 0 })
     await postgres().client.query(`${SALES}; alter database postgres set timezone = 'UTC'`)
-    url = await urlOf('postgres', 'url', '--peer', 'p1')
+    url = await urlOf('postgres', 'url', '--peer', 'p1', '--dialect', 'shoal')
   })
   afterAll(() => mesh[Symbol.asyncDispose]())
 
@@ -174,15 +174,10 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
     expect(open).toMatchObject({ code: 2, stderr: expect.stringContaining('--postgres-cert') })
   })
 
-  test('--dialect chooses the SQL of a URL', async () => {
-    expect(await psql(await urlOf('postgres', 'url', '--dialect', 'postgres'), 'select 5 / 2')).toBe('2\n')
-    expect(await mesh.run('postgres', 'url')).toMatchObject({
-      stdout: expect.stringMatching(/^\S+\/shoal\n$/),
-      stderr: expect.stringContaining('--dialect postgres'),
-    })
-    expect(await urlOf('reader', 'add', 'orm', '--tables', 'north', '--dialect', 'postgres')).toMatch(
-      /\/shoal_pg$/,
-    )
+  test("a URL has PostgreSQL's dialect, unless --dialect chooses Shoal's", async () => {
+    expect(await psql(await urlOf('postgres', 'url'), 'select 5 / 2')).toBe('2\n')
+    expect(await psql(url, 'select 5 / 2')).toBe('2.5\n')
+    expect(await urlOf('reader', 'add', 'orm', '--tables', 'north')).toMatch(/\/shoal_pg$/)
     await mesh.json('reader', 'remove', 'orm')
   })
 
@@ -212,7 +207,8 @@ describe.runIf(testsPostgres)('three peers with --postgres', () => {
   })
 
   test('a killed peer fails its result, and a URL with several hosts leads to another', async () => {
-    const all = await urlOf('reader', 'add', 'finance', '--tables', 'north', '--all-peers', '--peer', 'p1')
+    const options = ['--all-peers', '--peer', 'p1', '--dialect', 'shoal']
+    const all = await urlOf('reader', 'add', 'finance', '--tables', 'north', ...options)
     const copying = run('psql', ['-X', all, '-c', 'copy (from range(2000000)) to stdout'], {
       maxBuffer: 2 ** 26,
     })

@@ -21,7 +21,8 @@ beforeAll(async () => {
 test('the database chooses the dialect, and the catalog agrees with it', async () => {
   for (const [given, name, half] of [
     ['shoal_pg', 'shoal_pg', '2'],
-    ['other', 'shoal', '2.5'],
+    ['other', 'shoal_pg', '2'],
+    ['shoal', 'shoal', '2.5'],
   ]) {
     const { values } = await connectTo(server.url(), given)
     expect(await values(`select qty / 2, half from ${name}.public.orders, halves`)).toEqual([half, '2.5'])
