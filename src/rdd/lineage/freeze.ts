@@ -139,9 +139,7 @@ class Freezer {
 
   #register(lineage: Lineage, node: FrozenNode): void {
     const { marks } = lineage
-    // A loop can multiply the partitions beyond what this process could list, so the leader's check comes too late.
-    if (this.#options.sample !== false && (node.draft.op === 'union' || node.draft.op === 'cartesian'))
-      checkPartitions({ ...node.draft, label: node.label, at: node.at }, JOBS.partitionsMax)
+    this.#checkPartitions(node, node.draft.partitions)
     node.owners.add(marks)
     if (marks.level !== undefined && marks.snapshot === undefined && this.#options.sample !== false) {
       marks.snapshot = { node, state: 'untried' }
@@ -149,6 +147,11 @@ class Freezer {
     }
     // A concurrent action may have taken the snapshot first.
     this.#nodes.set(lineage, marks.snapshot?.node ?? node)
+  }
+
+  /** There may be more than this process could list, so the leader's check comes too late. */
+  #checkPartitions({ label, at }: { label: string; at?: string | undefined }, partitions: number): void {
+    if (this.#options.sample !== false) checkPartitions({ label, at, partitions }, JOBS.partitionsMax)
   }
 
   /** A plan that ends with this node. */
@@ -388,6 +391,7 @@ class Freezer {
   ): Promise<PartitionerSpec> {
     const nodes = parents.map(parent => parent.draft)
     const partitions = wantedPartitions(wanted, nodes)
+    this.#checkPartitions(lineage, partitions)
     switch (wanted.kind) {
       case 'default': {
         const reusable = wanted.partitions === undefined ? reusablePartitioner(nodes) : undefined

@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { isWideEncoding, type TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import { encodeRows } from '../../rows/index.ts'
+import { JOBS } from '../config.ts'
 import {
   isDropping,
   type BadRecordOptions,
@@ -15,6 +16,7 @@ import type { JsonOptions } from '../io/formats/json-line.ts'
 import type { ParquetOptions } from '../io/formats/parquet/parquet-options.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
+import { checkPartitions } from '../plan/partition-limit.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import { invalid, partitionCount } from './arguments.ts'
 import { origin, steps } from './builders.ts'
@@ -28,7 +30,7 @@ export type Paths = string | readonly string[]
 
 export function parallelize(data: Iterable<unknown>, numSlices: number): Lineage {
   const label = 'parallelize'
-  const slices = encodedSlices(data, partitionCount(label, numSlices))
+  const slices = encodedSlices(label, data, partitionCount(label, numSlices))
   return { op: 'parallelize', ...origin(label), slices }
 }
 
@@ -47,7 +49,7 @@ export async function fromAsync<T>(
   const slices = partitionCount(label, numSlices)
   const made = origin(label)
   const read = await streamed(source, slices, files, options)
-  if ('rows' in read) return { op: 'parallelize', ...made, slices: encodedSlices(read.rows, slices) }
+  if ('rows' in read) return { op: 'parallelize', ...made, slices: encodedSlices(label, read.rows, slices) }
   const marks = { ...made.marks, files: read.files }
   const layout = { by: 'range', parts: read.parts } as const
   return { op: 'files', ...made, marks, paths: [label], layout, read: builtin('readObjects') }
@@ -215,7 +217,8 @@ export function pathList(operator: string, path: Paths): string[] {
 }
 
 /** Slice i has the elements from floor(i·n/s) up to floor((i+1)·n/s). */
-function encodedSlices(data: Iterable<unknown>, slices: number): Uint8Array[] {
+function encodedSlices(label: string, data: Iterable<unknown>, slices: number): Uint8Array[] {
+  checkPartitions({ label, partitions: slices }, JOBS.partitionsMax)
   const elements = Array.isArray(data) ? (data as readonly unknown[]) : [...data]
   const start = (slice: number): number => Math.floor((slice * elements.length) / slices)
   return Array.from({ length: slices }, (_, i) => encodeRows(elements.slice(start(i), start(i + 1))))

@@ -12,6 +12,6 @@ export function checkPartitions({ label, at, partitions }: Partitioned, most: nu
   if (partitions <= most) return
   const reason =
     `${label}${at === undefined ? '' : ` (${at})`} has ${partitions} partitions, but ${JOBS.partitionsMax} are the most ` +
-    `that a job can have in one RDD. If a loop multiplies them, call repartition(n) in each iteration`
+    `that a job can have in one RDD. Ask for fewer. If a loop multiplies them, call repartition(n) in each iteration`
   throw new ShoalError('BAD_MESSAGE', { type: 'plan', reason }, reason)
 }

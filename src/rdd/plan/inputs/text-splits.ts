@@ -1,3 +1,5 @@
+import { JOBS } from '../../config.ts'
+import { checkPartitions } from '../partition-limit.ts'
 import type { StoredBlock, TextSplit } from '../plan.ts'
 
 export interface TextBlock {
@@ -29,6 +31,9 @@ export function textSplits(
   splitBytesMax = Infinity,
 ): TextSplit[] {
   const counts = splitCounts(blocks, minPartitions)
+  const partitions = counts.reduce((sum, count) => sum + count, 0)
+  // The number of blocks is left to the check of the plan, because small files are grouped later.
+  checkPartitions({ label: 'textFile', partitions: Math.min(partitions, minPartitions) }, JOBS.partitionsMax)
   return blocks.flatMap(({ bytes, packed, tail, ...place }, at) => {
     if (packed !== undefined) return [{ ...place, start: 0, end: bytes, blockBytes: bytes, packed }]
     const count = Math.max(counts[at]!, Math.ceil(bytes / splitBytesMax))

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
 import { pack } from '../../../../src/base/index.ts'
 import { decodePlan, encodePlan, JOBS, type Plan, type PlanNode } from '../../../../src/rdd/index.ts'
 
@@ -16,6 +17,20 @@ const range = (partitions: number): PlanNode => ({
   start: 0,
   step: 1,
   count: 1,
+})
+
+test('a program that asks for too many partitions fails before it lists them', async () => {
+  await using mesh = createLocal({ files: { '/lines': 'line\n'.repeat(100_000) } })
+  const many = 1e9
+  for (const make of [
+    () => mesh.range(0, 1e12, 1, many),
+    () => mesh.parallelize([1], many),
+    () => mesh.textFile('/lines', many),
+    () => mesh.range(9).repartition(many),
+    () => mesh.range(9).sortBy(n => n, true, many),
+  ])
+    await expect(Promise.try(() => make().count())).rejects.toThrow(/100000 are the most/)
+  expect(await mesh.range(9).coalesce(many).count()).toBe(9)
 })
 
 test('a plan with more than partitionsMax partitions in one RDD is rejected when decoded', () => {
