@@ -4,6 +4,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 import { checkOf } from '../../src/cli/mesh/mesh-check.ts'
 import type { Mesh } from '../../src/node/index.ts'
+import type { RDD } from '../../src/rdd/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { ClusterLoad } from '../support/chaos/cluster-load.ts'
 import { KnownFiles } from '../support/chaos/known-files.ts'
@@ -17,6 +18,8 @@ const TEMPORARY_PEERS = 5
 const WAVES = 10
 const ROWS = 60_000
 const KEYS = 100
+/** Long enough, at times, for the leader to give a sleeper's tasks to others. */
+const SLEEP_MS_MAX = 15_000
 /** A job that never ends is a failure like a wrong answer. */
 const JOB_TIMEOUT_MS = 240_000
 const SUM = (ROWS * (ROWS - 1)) / 2
@@ -25,7 +28,7 @@ const report = new ChaosRounds()
 
 afterAll(() => console.log(`\n${report.table()}`))
 
-test('temporary peers that join, work and are killed at once cause no wrong answer, failed write, election or copy', async () => {
+test('temporary peers that join, work, sleep and are killed at once cause no wrong answer, failed write, election or copy', async () => {
   const failures = await report.run(
     'waves of temporary peers',
     Math.ceil(ROUNDS / 20),
@@ -44,6 +47,7 @@ test('temporary peers that join, work and are killed at once cause no wrong answ
       const attempts = join(cluster.directory, 'attempts')
       const files = new KnownFiles(random)
       await using load = new ClusterLoad(cluster, { name: `temporary/${round}`, clients: 1, random })
+      const checkpoints: Drawn[] = []
       const over = new AbortController()
       const repeat = async (what: string, once: (turn: number) => Promise<unknown>) => {
         let turns = 0
@@ -57,6 +61,7 @@ test('temporary peers that join, work and are killed at once cause no wrong answ
       const working = Promise.allSettled([
         repeat('files written', turn => files.put(mesh, `/kept/${turn}`, 64 * 1024).then(() => wait(250))),
         repeat('RDD jobs', turn => checkRddJob(mesh, turn, attempts)),
+        repeat('random checkpoints', () => checkRandomCheckpoint(mesh, checkpoints)),
         repeat('SQL statements', turn => checkSql(mesh, turn)),
       ])
 
@@ -73,6 +78,10 @@ test('temporary peers that join, work and are killed at once cause no wrong answ
             peers.every(peer => readAttempts(attempts).some(({ pid }) => pid === peer.pid))
           await waitFor('each temporary peer to get a task', haveWorked, JOB_TIMEOUT_MS)
           took('all five have worked', performance.now() - startMs)
+          const sleepers = peers.filter(() => random.next() < 0.4)
+          for (const peer of sleepers) peer.pause()
+          await wait(random.next() * SLEEP_MS_MAX)
+          for (const peer of sleepers) peer.resume()
           await wait(random.next() * 3_000)
           await Promise.all(peers.map(peer => peer.kill()))
         }
@@ -129,6 +138,29 @@ async function checkRddJob(mesh: Mesh, turn: number, attempts: string) {
   expect((await mesh.textFile(`/sums/${turn}`).collect(options)).map(Number)).toEqual(expected)
   expect(await kept.values().sum(options)).toBe(SUM + turn * ROWS)
   kept.unpersist()
+}
+
+interface Drawn {
+  rows: RDD<number>
+  first: number[]
+}
+
+/** Checkpoints random rows, and reads the earlier checkpoints again, which a peer that has woken since may have disturbed. */
+async function checkRandomCheckpoint(mesh: Mesh, earlier: Drawn[]) {
+  const options = { signal: AbortSignal.timeout(JOB_TIMEOUT_MS), speculation: false }
+  const terms = mesh.accumulator(0)
+  const rows = await mesh
+    .range(0, 16, 1, 16)
+    .map(() => {
+      terms.add(1)
+      sleepSync(300)
+      return Math.random()
+    })
+    .localCheckpoint(options)
+  expect(terms.value).toBe(16)
+  earlier.push({ rows, first: await rows.collect(options) })
+  for (const each of earlier) expect(await each.rows.collect(options)).toEqual(each.first)
+  if (earlier.length > 4) earlier.shift()!.rows.unpersist()
 }
 
 /** A join and an aggregation that are shuffled, stored in a table, and read back. */

@@ -1,3 +1,4 @@
+import { ShoalError } from '../../base/index.ts'
 import { isProgramBlock, type Packages } from '../../rdd/index.ts'
 import type { Broadcasts } from '../broadcast/index.ts'
 import { PEER } from '../config.ts'
@@ -9,6 +10,7 @@ import { WorkerProcesses } from './pool/worker-processes.ts'
 import type { WorkerServices } from './pool/worker-services.ts'
 import { WorkerThreads } from './pool/worker-threads.ts'
 import type { ProfileStore } from './profile-store.ts'
+import type { AccumulatorSender } from './results/accumulator-sender.ts'
 import type { CallReports } from './results/call-reports.ts'
 import { sendFilePiece } from './results/send-file-piece.ts'
 import type { TaskOutputSink } from './results/task-output-sender.ts'
@@ -30,6 +32,7 @@ export interface WorkerParts {
   parts: TaskParts
   profiles: ProfileStore
   shuffles: ShuffleExchange
+  updates: AccumulatorSender
 }
 
 /** Creates the worker processes or threads, with their settings and the services that their tasks call. */
@@ -60,7 +63,7 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
 
 function workerServices(
   ports: ExecutorPorts,
-  { broadcasts, cached, calls, jobs, output, parts, profiles, shuffles }: WorkerParts,
+  { broadcasts, cached, calls, jobs, output, parts, profiles, shuffles, updates }: WorkerParts,
 ): WorkerServices {
   const { cache } = cached
   return {
@@ -76,6 +79,11 @@ function workerServices(
       // The partition of a job that has been released would never be dropped.
       if (job === undefined) cached.refuse(content)
       else cached.put(task, { jobId: task.jobId, id: task.input.id, session: job.session }, content)
+    },
+    sendUpdates: async ({ jobId, input: { id } }, [shuffle, map], bytes) => {
+      const job = jobs.get(jobId)
+      if (job === undefined) throw new ShoalError('CANCELLED', { what: `a task of ${jobId}` })
+      await updates.send(job, { jobId, id, shuffle, map, isCached: true }, bytes)
     },
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
     fetchCached: (key, holders, signal) => cached.fetch(key, holders, signal),

@@ -2,7 +2,7 @@ import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { GATES } from '../log/gates.ts'
+import { CACHED_UPDATES, GATES } from '../log/gates.ts'
 import { MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
@@ -23,6 +23,14 @@ export class VersionGate {
 
   constructor(access: Pick<MeshAccess, 'callLeader'>) {
     this.#access = access
+  }
+
+  /** Leaves out of a plan the defaults that some peers lack. */
+  async supported(plan: Plan, options: AbortOptions): Promise<Plan> {
+    const { since } = CACHED_UPDATES
+    const { actionId, ...former } = plan
+    if (actionId === undefined || this.#version >= since) return plan
+    return (await this.#ask(options)).version >= since ? plan : former
   }
 
   /** @throws TOO_OLD */

@@ -13,8 +13,11 @@ export interface Gate {
 /** A detached job that DuckDB 1.5 has begun starts over with 2.0 only once no peer has 1.5. */
 export const DUCKDB_2: Gate = { since: 8, entry: 'rdd.start-over' }
 
+/** A peer of 0.8.0 sends a cached partition's accumulator updates with its result, so plans go without `actionId` until then. */
+export const CACHED_UPDATES: Gate = { since: 8 }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = [DUCKDB_2]
+export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES]

@@ -1,9 +1,10 @@
 import type { LabelledPlan } from './job-groups.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
-import { givenPartitioner, type GivenPartitioner } from '../lineage/lineage.ts'
+import { givenPartitioner, type CheckpointedPartitions } from '../lineage/lineage.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import { partials } from '../lineage/requester.ts'
 import type { CacheLevel } from '../plan/storage-level.ts'
+import { checkpointChecksum } from '../shared/checkpoint-checksum.ts'
 
 /** Runs of the job before an incomplete cache is accepted. A rerun is needed only if a peer dies. */
 const TRIES_MAX = 3
@@ -17,7 +18,7 @@ export async function cacheAll(
   level: CacheLevel,
   runner: JobRunner,
   options: Omit<RunOptions, 'labels' | 'ordered'>,
-): Promise<{ fingerprint: string; partitions: number; partitioner?: GivenPartitioner }> {
+): Promise<CheckpointedPartitions> {
   const last = plan.nodes.at(-1)!
   const { partitions, partitioner, label } = last
   const fingerprint = `checkpoint-${last.fingerprint}`
@@ -33,14 +34,14 @@ export async function cacheAll(
     ...(partitioner !== undefined && { partitioner }),
   }
   const caching = { ...plan, nodes: [...plan.nodes, node] }
+  const checksums = new Array<number | null>(partitions).fill(null)
   for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    for await (const _ of partials(runner, caching, { ...options, labels, ordered: false })) {
-      // The job runs only to fill the cache.
-    }
+    for await (const each of partials(runner, caching, { ...options, labels, ordered: false }))
+      checksums[each.partition] = checkpointChecksum(each.updates)
     // A peer may have died with what it had finished.
     const [report] = (await runner.cacheReports?.([fingerprint], { signal: options.signal })) ?? []
     if (report === undefined || report.partitions === partitions) break
   }
   const given = givenPartitioner(plan)
-  return { fingerprint, partitions, ...(given !== undefined && { partitioner: given }) }
+  return { fingerprint, partitions, checksums, ...(given !== undefined && { partitioner: given }) }
 }

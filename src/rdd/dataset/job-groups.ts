@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { actionSite } from '../call-site.ts'
@@ -43,6 +44,15 @@ type JobDefaults = Required<Pick<JobLabels, 'speculation' | 'optimize'>>
 
 export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
   return speculation ? plan : { ...plan, speculation: false }
+}
+
+/** By the labels, which all jobs of an action share. */
+const actionIds = new WeakMap<JobLabels, string>()
+
+/** Lets each cached partition add to accumulators once in an action, whichever of its jobs and attempts compute it. */
+function withActionId(plan: Plan, labels: JobLabels): Plan {
+  if (plan.accumulators === undefined || !plan.nodes.some(({ cached }) => cached)) return plan
+  return { ...plan, actionId: actionIds.getOrInsertComputed(labels, () => randomUUID()) }
 }
 
 /**
@@ -186,7 +196,11 @@ export class JobGroups implements JobRunner {
     try {
       const granted = await this.#files.withAccess(plan, false, { signal })
       const subject = { ...subjectOf(plan, labels.output), ...(title !== undefined && { title: cut(title) }) }
-      yield* this.drops.run(withSpeculation(granted, labels), { ...options, subject }, labels)
+      yield* this.drops.run(
+        withSpeculation(withActionId(granted, labels), labels),
+        { ...options, subject },
+        labels,
+      )
     } catch (error) {
       throw explainLostPart(error, plan)
     }

@@ -1,14 +1,9 @@
-import { ShoalError } from '../../base/errors.ts'
 import { copyRow, RowEncoder } from '../../rows/index.ts'
-import { cacheVersion } from '../plan/cache-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
 import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
-import { MEMORY_LEVEL } from '../plan/storage-level.ts'
-import { cachedBlockId, type MapRange } from '../plan/task.ts'
+import type { MapRange } from '../plan/task.ts'
 import {
-  cachedBlocks,
   pairDecoder,
-  rowDecoder,
   type BlockSource,
   type PulledRows,
   coalescingDecoder,
@@ -21,7 +16,8 @@ import type { FileReader } from '../io/formats/file-input.ts'
 import { cogrouping, aggregatorOf, type Aggregator } from './tables/aggregator.ts'
 import { fileRows } from './sources/file-source.ts'
 import type { SinkCode, UserFunction } from './loop-spec.ts'
-import { PartitionWriter } from './cache/partition-writer.ts'
+import { cachedPartition } from './cache/cached-partition.ts'
+import type { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { canDefer, hasState } from './deferred-calls.ts'
@@ -214,7 +210,7 @@ export class BranchRunner {
   async #open(branch: Branch, { fillsTable = false, isAhead = false }): Promise<BlockSource> {
     const { leaf, partition } = branch
     const node = nodeOf(this.#task.plan, leaf)
-    if (branch.cached) return this.#cached(leaf, node, partition)
+    if (branch.cached) return this.#cached(leaf, partition)
     switch (node.op) {
       case 'parallelize': {
         const slice = node.slices[partition]
@@ -261,54 +257,22 @@ export class BranchRunner {
     throw invalid(`node ${leaf} (${node.label}) is not a source`)
   }
 
-  /** Reads a cached partition from this peer or another holder. On a miss, computes all of it and caches it here. */
-  async #cached(id: NodeId, node: PlanNode, partition: number): Promise<BlockSource> {
-    const { input, plan, ports } = this.#task
-    const { cache: kept } = ports
-    const version = cacheVersion(plan, { node: id, partition }, input.shuffles)
-    const key = { fingerprint: node.fingerprint, partition, version }
-    const holders = input.holders[cachedBlockId(key)] ?? []
-    if (holders.length > 0) await this.#repeatLostUpdates(id, node, partition)
-    const known = await kept.read(key, holders)
-    if (known !== undefined) {
-      this.#task.metrics.cacheHits++
-      if (Symbol.iterator in known) return { kind: 'blocks', blocks: cachedBlocks(known) }
-      const memory = this.#task.reservation(operatorName(node))
-      return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
-    }
-    if (node.op === 'kept') throw checkpointLost(node, partition)
-    const writer = new PartitionWriter(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
-    try {
-      const branch = branchOf(this.#task.plan, id, partition, id)
-      const runner = new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
-      return {
-        kind: 'blocks',
-        blocks: cachedBlocks(await runner.#computeForCache(branch, writer, operatorName(node))),
-      }
-    } catch (error) {
-      writer.abandon()
-      throw error
-    }
+  #cached(id: NodeId, partition: number): Promise<BlockSource> {
+    const runner = () => new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
+    const branch = () => branchOf(this.#task.plan, id, partition, id)
+    const operator = () => operatorName(nodeOf(this.#task.plan, id))
+    return cachedPartition(
+      this.#task,
+      { node: id, partition },
+      {
+        write: writer => runner().#computeForCache(branch(), writer, operator()),
+        discard: () =>
+          runner().drive(branch(), { name: 'discard', sink: () => countSink, state: { count: 0 } }),
+      },
+    )
   }
 
-  /**
-   * An attempt may store its partition of a local checkpoint on another peer, and be lost before its accumulator
-   * updates arrive. The next attempt computes the partition again for those updates, and leaves the stored rows alone.
-   */
-  async #repeatLostUpdates(id: NodeId, node: PlanNode, partition: number): Promise<void> {
-    const { input, plan } = this.#task
-    const isCheckpointing = node.op !== 'kept' && node.level?.pinned === true
-    if (!isCheckpointing || input.id.attempt === 0 || (plan.accumulators ?? []).length === 0) return
-    const runner = new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
-    const discard = { name: 'discard', sink: () => countSink, state: { count: 0 } }
-    await runner.drive(branchOf(plan, id, partition, id), discard)
-  }
-
-  async #computeForCache(
-    branch: Branch,
-    writer: PartitionWriter,
-    operator: string,
-  ): Promise<Iterable<Uint8Array>> {
+  async #computeForCache(branch: Branch, writer: PartitionWriter, operator: string): Promise<void> {
     const encoder = new RowEncoder()
     const reservation = this.#task.reservation(operator)
     // Encoded rows are drained after each slice, which bounds their size.
@@ -323,9 +287,8 @@ export class BranchRunner {
       hooks,
       holds: 'rows',
     })
-    const chunks = await writer.finish(encoder)
+    await writer.drain(encoder)
     reservation.forceGrow(-reservation.bytes)
-    return chunks
   }
 
   #files(node: Node<'files'>, partition: number): BlockSource {
@@ -482,17 +445,6 @@ export class BranchRunner {
       yield bytes
     }
   }
-}
-
-function checkpointLost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> {
-  const operator = operatorName(node)
-  return new ShoalError(
-    'CHECKPOINT_LOST',
-    { partition, operator },
-    `partition ${partition} of the ${operator} is gone with the peers that cached it, and its lineage was ` +
-      `truncated: compute it again. checkpoint() saves to mesh files, and persist(StorageLevel.MEMORY_AND_DISK_2) before ` +
-      `localCheckpoint() caches on two peers`,
-  )
 }
 
 async function* nothing(): AsyncGenerator<never, void, undefined> {}

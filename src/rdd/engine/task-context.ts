@@ -6,6 +6,7 @@ import { failedLine, type LineLocation } from '../task/blocks/line-location.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TableCheck } from '../plan/result-rules.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
+import type { AccumulatorShares } from './accumulator-shares.ts'
 import type { PipelineContext } from './pipeline.ts'
 import { userError } from './task-error.ts'
 import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
@@ -26,6 +27,8 @@ export interface TaskEnvironment {
   warnings: TaskWarnings
   drops: DropReport[]
   tallies: CallTallies
+  shares: AccumulatorShares
+  reports: Map<string, unknown>
   tableChecker?: TableChecker | undefined
 }
 
@@ -66,6 +69,15 @@ export class TaskContext implements PipelineContext {
 
   get partition(): number {
     return this.input.id.partition
+  }
+
+  get shares(): AccumulatorShares {
+    return this.#environment.shares
+  }
+
+  /** Values that reach the requester with the attempt's accumulator updates, by id. */
+  get reports(): Map<string, unknown> {
+    return this.#environment.reports
   }
 
   get calls(): TaskCalls {

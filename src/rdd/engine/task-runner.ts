@@ -1,8 +1,16 @@
 import { crc32 } from 'node:zlib'
 import { deserializeClosure, JobReads, type DeserializeContext } from '../../closure/index.ts'
 import { declareClass, isDeclared, useClasses } from '../../rows/index.ts'
+import { narrowAncestry } from '../plan/plan-graph.ts'
 import type { Plan } from '../plan/plan.ts'
-import { sessionOf, type TaskInput, type TaskOutcome, type TaskPorts } from '../plan/task.ts'
+import {
+  cachedSource,
+  sessionOf,
+  type CachedSource,
+  type TaskInput,
+  type TaskOutcome,
+  type TaskPorts,
+} from '../plan/task.ts'
 import type { CallTimes } from '../shared/call-times.ts'
 import { VARIABLES_READ_ID } from '../shared/task-warnings.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
@@ -106,7 +114,7 @@ export class TaskRunner {
     )
     using remote =
       plan.remote && (await import('../io/remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
-    shared.begin(ports)
+    shared.begin(ports, cachedSourcesOf(plan, input))
     for (const warning of modules?.warnings ?? []) shared.warnings.add(warning, warning)
     using _running = job.setups?.beginTask()
     const context = new TaskContext(plan, input, {
@@ -115,6 +123,8 @@ export class TaskRunner {
       warnings: shared.warnings,
       drops: shared.drops,
       tallies: shared.tallies,
+      shares: shared.shares,
+      reports: shared.reports,
       tableChecker: this.#tableChecker,
     })
     try {
@@ -177,6 +187,18 @@ export class TaskRunner {
     }
     return job
   }
+}
+
+/** The persisted partitions behind the task's own, ancestors first. It names those too that a cache hit spares it. */
+function cachedSourcesOf(plan: Plan, { root, id }: TaskInput): CachedSource[] {
+  const { actionId, nodes } = plan
+  if (actionId === undefined) return []
+  return [...narrowAncestry(plan, { node: root, partition: id.partition })]
+    .filter(({ node }) => nodes[node]!.cached && nodes[node]!.op !== 'kept')
+    .sort((a, b) => a.node - b.node || a.partition - b.partition)
+    .map(({ node, partition }) =>
+      cachedSource(actionId, { fingerprint: nodes[node]!.fingerprint, partition }),
+    )
 }
 
 function threadMs(): number {

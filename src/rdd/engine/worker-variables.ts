@@ -1,10 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
-import {
-  AccumulatorShare,
-  encodeUpdates,
-  type AccumulatorKind,
-  type AccumulatorUpdates,
-} from '../shared/accumulator.ts'
+import { encodeUpdates, type AccumulatorKind, type AccumulatorUpdates } from '../shared/accumulator.ts'
+import { CACHED_SOURCES_ID } from '../shared/cached-updates.ts'
+import { AccumulatorShares } from './accumulator-shares.ts'
 import { recordCaptured, type JobReads, type SharedPort, type ShippedHandle } from '../../closure/index.ts'
 import { takeUndeclared } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
@@ -21,7 +18,7 @@ import {
   WARNINGS_ID,
 } from '../shared/task-warnings.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
-import type { TaskPorts } from '../plan/task.ts'
+import type { CachedSource, TaskPorts } from '../plan/task.ts'
 import type { CallTallies } from '../task/task-calls.ts'
 
 /**
@@ -29,7 +26,7 @@ import type { CallTallies } from '../task/task-calls.ts'
  * `TaskRunner` calls `begin` and `updates` around each attempt, so the updates of a failed attempt are never sent.
  */
 export class WorkerVariables implements SharedPort {
-  readonly #shares = new Map<string, AccumulatorShare>()
+  readonly shares = new AccumulatorShares()
   /** Broadcasts that came with the plan: encoded until a function reads them, decoded from then on. */
   readonly #values: Map<string, { bytes: Uint8Array } | { value: unknown }>
   /** False for a detached job, which has no requester to receive updates and warnings. */
@@ -38,6 +35,7 @@ export class WorkerVariables implements SharedPort {
   readonly notices = new EncodingWarnings()
   readonly warnings = new TaskWarnings()
   readonly #printed = new Set<string>()
+  readonly reports = new Map<string, unknown>()
   readonly drops: DropReport[] = []
   readonly tallies: CallTallies = { ofAttempt: [], ofWorker: new Map() }
   #ports: TaskPorts | undefined
@@ -48,9 +46,11 @@ export class WorkerVariables implements SharedPort {
   }
 
   /** Starts an attempt, discarding the updates of the previous one. */
-  begin(ports: TaskPorts): void {
+  begin(ports: TaskPorts, sources: readonly CachedSource[]): void {
     this.#ports = ports
-    for (const share of this.#shares.values()) share.take()
+    this.shares.take()
+    this.reports.clear()
+    if (sources.length > 0) this.reports.set(CACHED_SOURCES_ID, sources)
     this.notices.take()
     this.warnings.take()
     this.drops.length = 0
@@ -60,8 +60,7 @@ export class WorkerVariables implements SharedPort {
 
   /** Encodes the attempt's updates, if any. @throws VALUE_REFUSED if they are too large */
   updates(calls?: CallTimes, reads?: JobReads): Uint8Array | undefined {
-    const updates: AccumulatorUpdates = []
-    for (const [id, share] of this.#shares) if (share.begun) updates.push([id, share.take()])
+    const updates: AccumulatorUpdates = [...this.reports, ...this.shares.take()]
     if (!this.notices.isEmpty) {
       const notices = this.notices.take()
       if (this.#hasRequester) updates.push([ENCODING_WARNINGS_ID, notices])
@@ -100,9 +99,7 @@ export class WorkerVariables implements SharedPort {
         return this.#ports.broadcast(id)
       })
     }
-    let share = this.#shares.get(id)
-    if (share === undefined) this.#shares.set(id, (share = new AccumulatorShare(of as AccumulatorKind)))
-    return new TaskAccumulator(id, share)
+    return new TaskAccumulator(id, this.shares.adder(id, of as AccumulatorKind))
   }
 
   /** Decodes a broadcast once, so that all functions of the job share the object. */
@@ -143,15 +140,15 @@ class TaskBroadcast {
 
 class TaskAccumulator {
   readonly id: string
-  readonly #share: AccumulatorShare
+  readonly #add: (term: unknown) => void
 
-  constructor(id: string, share: AccumulatorShare) {
+  constructor(id: string, add: (term: unknown) => void) {
     this.id = id
-    this.#share = share
+    this.#add = add
   }
 
   add(term: unknown): void {
-    this.#share.add(this.id, term)
+    this.#add(term)
   }
 
   get value(): never {

@@ -226,9 +226,9 @@ class Freezer {
         )
       }
       case 'kept': {
-        const { fingerprint, partitions } = lineage
+        const { fingerprint, partitions, checksums } = lineage
         const partitioner = this.#given(lineage.partitioner, partitions, lineage.label)
-        return frozenNode({ op: 'kept', partitions, ...partitioner }, [], lineage, fingerprint)
+        return frozenNode({ op: 'kept', partitions, checksums, ...partitioner }, [], lineage, fingerprint)
       }
       case 'steps': {
         const steps = lineage.steps.map(step => this.#functions.ofStep(step, lineage.label))

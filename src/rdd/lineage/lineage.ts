@@ -117,6 +117,15 @@ export interface Probe {
   run(parent: Lineage, action: LineageAction, what: string, only?: readonly number[]): Promise<unknown[][]>
 }
 
+/** The cached partitions of a local checkpoint. */
+export interface CheckpointedPartitions {
+  fingerprint: string
+  partitions: number
+  /** Of the copies whose attempts were accepted. */
+  checksums: (number | null)[]
+  partitioner?: GivenPartitioner
+}
+
 export type Lineage = LineageBase &
   (
     | { op: 'parallelize'; slices: Uint8Array[] }
@@ -147,7 +156,7 @@ export type Lineage = LineageBase &
         partitioner?: GivenPartitioner
       }
     /** A local checkpoint: partitions cached under this fingerprint, without lineage. */
-    | { op: 'kept'; fingerprint: string; partitions: number; partitioner?: GivenPartitioner }
+    | ({ op: 'kept' } & CheckpointedPartitions)
     | { op: 'steps'; parent: Lineage; steps: readonly LineageStep[]; keepsPartitioner: boolean }
     /** The elements of the parent, in a stage whose tasks each need these resources. */
     | { op: 'resources'; parent: Lineage; resources: Resources }

@@ -10,6 +10,8 @@ import { settleSnapshots } from './snapshots.ts'
 export interface PartialRows {
   partition: number
   rows: unknown[]
+  /** The task's accumulator updates, unless its result comes in pieces. */
+  updates?: Uint8Array | undefined
 }
 
 /** Partitions of the plan's last node that its action computes. */
@@ -33,13 +35,13 @@ export async function* partials(
   let previous = -1
   let hasFailed = false
   try {
-    for await (const { partition, bytes, spooled } of runner.run(plan, options)) {
+    for await (const { partition, bytes, spooled, updates } of runner.run(plan, options)) {
       if (!expected.delete(partition))
         throw broken(`partition ${partition} was handed over twice or never asked for`)
       if (options.ordered && partition < previous)
         throw broken(`partition ${partition} came after ${previous}`)
       previous = partition
-      if (spooled === undefined) yield { partition, rows: decodeRows(bytes) }
+      if (spooled === undefined) yield { partition, rows: decodeRows(bytes), updates }
       else {
         for await (const batches of wholeBatches(spooled)) {
           options.signal?.throwIfAborted()

@@ -222,6 +222,7 @@ export class LocalRunner implements JobRunner {
       },
       cache: this.#cache,
       broadcast: id => this.#broadcast(id),
+      sendUpdates: async (source, updates) => this.#variables?.cachedUpdates(source, updates),
       writeOutput: async chunk => void written.push(chunk.slice()),
       cancelled: () => options.signal?.aborted === true,
       memoryLimitBytes: this.#memoryLimitBytes,

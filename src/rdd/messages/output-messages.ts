@@ -40,11 +40,18 @@ export const fetchBuckets = message({
   }),
 })
 
+const cacheKey = {
+  fingerprint: z.string(),
+  partition: count,
+  version: z.string().optional(),
+  checksum: count.optional(),
+}
+
 /** Fetches a cached partition. The body has its chunks, each with a checksum. */
 export const fetchCached = message({
   name: 'rdd.cache.fetch',
   from: 'peers',
-  request: z.object({ fingerprint: z.string(), partition: count, version: z.string().optional() }),
+  request: z.object(cacheKey),
   reply: z.object({ found: z.boolean() }),
 })
 
@@ -54,9 +61,7 @@ export const replicateCached = message({
   from: 'peers',
   bodyClass: 'replica',
   request: z.object({
-    fingerprint: z.string(),
-    partition: count,
-    version: z.string().optional(),
+    ...cacheKey,
     session: z.string(),
     level: z.object({
       memory: z.boolean(),

@@ -26,7 +26,7 @@ export const forgetBroadcast = message({
 
 /**
  * Executor → requester: a map task's accumulator updates, sent before its output becomes visible. Retried until
- * acknowledged. The requester counts each map partition of a shuffle once.
+ * acknowledged. The requester counts each map partition of a shuffle once. The same goes for a partition that is cached.
  */
 export const accumulatorUpdates = message({
   name: 'rdd.accumulator.update',
@@ -35,6 +35,8 @@ export const accumulatorUpdates = message({
     jobId: z.string(),
     shuffle: z.string(),
     map: count,
+    /** `shuffle` and `map` are a `CachedSource`. Only for plans with an `actionId`. */
+    isCached: z.literal(true).exactOptional(),
     /** Keeps the pieces of different attempts apart. */
     attempt: z.string(),
     /** The offset of this piece, and the total length. */

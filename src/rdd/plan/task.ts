@@ -166,6 +166,8 @@ export interface TaskPorts {
   cache: CachePorts
   /** The value of a broadcast that the plan names, decoded once in the thread. Absent where plans have none. */
   broadcast?(id: string): unknown
+  /** Resolves when the requester has the accumulator updates of a partition. Absent where plans have no accumulators. */
+  sendUpdates?(source: CachedSource, updates: Uint8Array): Promise<void>
   /** Writes the next bytes of a saved part, or its encoded `SinkChunk`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
   writeOutput(chunk: Uint8Array, isNamed?: boolean): Promise<void>
   /** Receives the counts of the attempt's calls about once a second. */
@@ -216,16 +218,38 @@ export interface NativePorts {
   blocks?: { pathOf(blockId: string): string; read(blockId: string): Iterable<Uint8Array> }
 }
 
+/** A partition of a persisted RDD, as one action computes it. */
+export type CachedSource = [key: string, partition: number]
+
+export function cachedSource(actionId: string, { fingerprint, partition }: CacheKey): CachedSource {
+  return [`${actionId}/${fingerprint}`, partition]
+}
+
 export interface CacheKey {
   fingerprint: string
   partition: number
   /** See `cacheVersion`. Undefined if the inputs cannot change, or if the reader accepts any version. */
   version?: string | undefined
+  /** For a local checkpoint: the CRC-32 of its rows. Attempts may have stored different ones, and only one counts. */
+  checksum?: number | undefined
 }
 
-/** Whether the cached partition was computed from the wanted inputs. */
-export function isOfVersion(cached: Pick<CacheKey, 'version'>, wanted: Pick<CacheKey, 'version'>): boolean {
-  return wanted.version === undefined || wanted.version === cached.version
+/** What tells the copies of one partition apart. */
+export type CacheVersion = Pick<CacheKey, 'version' | 'checksum'>
+
+/** Whether the cached partition was computed from the wanted inputs, and has the wanted rows. */
+export function isOfVersion(cached: CacheVersion, wanted: CacheVersion): boolean {
+  // A copy from a peer of 0.8.0 has no checksum.
+  const { checksum = wanted.checksum } = cached
+  return (
+    (wanted.version === undefined || wanted.version === cached.version) &&
+    (wanted.checksum === undefined || wanted.checksum === checksum)
+  )
+}
+
+/** Whether a new copy would replace other rows of a local checkpoint, which its program may have accepted. */
+export function contradicts(stored: CacheVersion, offered: CacheVersion): boolean {
+  return stored.version === offered.version && !isOfVersion(stored, offered)
 }
 
 /** A cached partition, as chunks of whole batches: in shared memory, or in a file with a checksum per chunk. */

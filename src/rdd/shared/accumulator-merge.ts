@@ -20,7 +20,7 @@ export class AccumulatorMerge {
   }
 
   take(partition: number, updates: Uint8Array | undefined): void {
-    if (this.#isMerged(partition) || this.#early.has(partition)) return
+    if (this.isMerged(partition) || this.#early.has(partition)) return
     this.#early.set(partition, updates)
     for (let due = this.#due(); due !== undefined; due = this.#due()) {
       if (!this.#early.has(due) && !this.#done.has(due)) return
@@ -47,7 +47,7 @@ export class AccumulatorMerge {
     return this.#expected === undefined ? this.#next : this.#expected[this.#next]
   }
 
-  #isMerged(partition: number): boolean {
+  isMerged(partition: number): boolean {
     if (this.#done.has(partition)) return true
     if (this.#expected === undefined) return partition < this.#next
     const due = this.#expected[this.#next]

@@ -90,4 +90,6 @@ export const ACCUMULATOR = {
   retryMaxMs: 2_000,
   /** Shuffles whose map updates are deduplicated. The oldest are evicted, and would count again. */
   shufflesMax: 10_000,
+  /** The same for persisted RDDs, each in one action. */
+  cachesMax: 1_000,
 } as const

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
 import { setBounded } from '../../base/maps.ts'
 import { PLAIN_VALUE, taskReadWarnings } from '../../closure/index.ts'
+import type { CachedSource } from '../plan/task.ts'
 import {
   Accumulator,
   decodeUpdates,
@@ -11,6 +12,7 @@ import {
   type AccumulatorUpdates,
 } from './accumulator.ts'
 import { AccumulatorMerge } from './accumulator-merge.ts'
+import { CACHED_SOURCES_ID, CachedUpdates, cachedSources } from './cached-updates.ts'
 import { Broadcast, type BroadcastRef, type BroadcastSource } from './broadcast.ts'
 import {
   describeUndecodable,
@@ -34,6 +36,8 @@ export interface SharedAtRequester {
    * @param shuffle `session/fingerprint`
    */
   mapUpdates(shuffle: string, map: number, updates: Uint8Array): void
+  /** Takes the updates of a partition that is about to be cached. The first of each partition count. */
+  cachedUpdates(source: CachedSource, updates: Uint8Array): void
 }
 
 /** Asks the peers to drop their copies of a broadcast. */
@@ -54,6 +58,7 @@ export class SharedVariables implements SharedAtRequester {
   readonly #mapTotals = new Map<string, AccumulatorMerge>()
   /** By version of a shuffle, because one with more fields may have more warnings. */
   readonly #mapWarnings = new Map<string, AccumulatorMerge>()
+  readonly #cached = new CachedUpdates()
   /** The fingerprint that each pruned shuffle has without the optimizer. */
   readonly #unoptimized = new Map<string, string>()
   /** Reported by the tasks of running jobs. */
@@ -164,11 +169,17 @@ export class SharedVariables implements SharedAtRequester {
     try {
       for (const watch of this.#mapWatchers) watch(updates)
       mergeOf(this.#mapWarnings, shuffle, each => this.#mergeWarnings(each)).take(map, updates)
-      mergeOf(this.#mapTotals, unoptimized, each => this.#mergeTotals(each)).take(map, updates)
+      const totals = mergeOf(this.#mapTotals, unoptimized, each => this.#mergeTotals(each))
+      if (totals.isMerged(map)) this.#discardCached(decodeUpdates(updates))
+      else totals.take(map, updates)
     } catch (error) {
       // The error belongs to the action, not to the reporting executor.
       this.#failure ??= { error }
     }
+  }
+
+  cachedUpdates(source: CachedSource, updates: Uint8Array): void {
+    this.#cached.add(source, updates)
   }
 
   /** Passes on the updates of every map attempt as they arrive, repeated ones included. */
@@ -183,6 +194,7 @@ export class SharedVariables implements SharedAtRequester {
 
   /** Call when a job ends. Merges buffered updates and emits warnings. @throws what a user's `merge` threw */
   settle(): void {
+    for (const updates of this.#cached.takeRest()) this.#mergeTotals(decodeUpdates(updates))
     for (const merge of this.#mapWarnings.values()) merge.flush()
     for (const merge of this.#mapTotals.values()) merge.flush()
     if (!this.#encodingWarnings.isEmpty) this.#onWarning(describeUndecodable(this.#encodingWarnings.take()))
@@ -206,14 +218,28 @@ export class SharedVariables implements SharedAtRequester {
     this.#variableWarnings.push(...taskReadWarnings(reads, this.#envVars))
   }
 
-  /** A helper job adds nothing to accumulators, but it may fill a cache, so that no later task repeats its reads. */
+  /** The tasks of a helper job do not count, but they may fill a cache, so that no later task repeats their reads. */
   helperUpdates(updates: Uint8Array | undefined): void {
     for (const [id, share] of updates === undefined ? [] : decodeUpdates(updates))
       if (id === VARIABLES_READ_ID) this.noteVariablesRead(share)
   }
 
   #mergeTotals(updates: AccumulatorUpdates): void {
-    for (const [id, share] of updates) this.#accumulators.get(id)?.merge(share)
+    for (const [id, share] of updates) {
+      if (id !== CACHED_SOURCES_ID) this.#accumulators.get(id)?.merge(share)
+      else for (const source of cachedSources(share)) this.#mergeCached(source)
+    }
+  }
+
+  /** A map task that has counted before adds nothing, not even for the cached partitions that it has computed again. */
+  #discardCached(updates: AccumulatorUpdates): void {
+    const sent = updates.find(([id]) => id === CACHED_SOURCES_ID)?.[1]
+    for (const source of cachedSources(sent)) this.#cached.take(source)
+  }
+
+  #mergeCached(source: CachedSource): void {
+    const updates = this.#cached.take(source)
+    if (updates !== undefined) this.#mergeTotals(decodeUpdates(updates))
   }
 
   #mergeWarnings(updates: AccumulatorUpdates): void {

@@ -7,6 +7,7 @@ import type { Trace } from '../trace.ts'
 import { VirtualTime } from '../virtual-time.ts'
 import { DetachedJobs } from './detached-jobs.ts'
 import { JobNetwork } from './job-network.ts'
+import { SimCheckpoint } from './sim-checkpoint.ts'
 import { SimLeader } from './sim-leader.ts'
 import { SimLinks } from './sim-links.ts'
 import { SimOutputs } from './sim-outputs.ts'
@@ -37,6 +38,12 @@ export interface JobMutant {
   takesAnyVersion?: boolean
   /** An executor takes a bucket that it could not prefetch for empty. */
   trustsFailedPrefetches?: boolean
+  /** The accumulator updates of a cached partition count only with the result of the attempt that computed it. */
+  sendsUpdatesWithResult?: boolean
+  /** A reader of a local checkpoint takes the copy of any attempt. */
+  readsAnyCopy?: boolean
+  /** A peer replaces its partition of a local checkpoint with other rows. */
+  replacesCopies?: boolean
   /** A new leader begins detached jobs from their beginning. */
   forgetsWhatIsKept?: boolean
   /** The log is not asked before tasks of these stages read their shuffles. */
@@ -73,6 +80,7 @@ export class JobWorld {
   readonly requester: SimRequester
   readonly outputs = new SimOutputs()
   readonly detached = new DetachedJobs(this.outputs)
+  readonly checkpoint = new SimCheckpoint(this)
   /** Attempts begun beside another one at the same task. */
   speculated = 0
   readonly workerDeaths: WorkerDeath[] = []
@@ -143,6 +151,14 @@ export class JobWorld {
     for (const other of [...this.peers, this.requester])
       if (other !== peer) this.network.close(other.name, peer.name)
     if (this.leader?.peer === peer) this.#elect()
+  }
+
+  /** The peer hears nothing and ends no task for that long, and then goes on where it was. One sleeps at a time. */
+  sleep(peer: SimPeer, sleepMs: number): void {
+    this.note(peer.name, 'sleep')
+    peer.wakesMs = this.time.nowMs + sleepMs
+    for (const other of [...this.peers, this.requester]) this.network.cut(peer.name, other.name)
+    this.time.after(sleepMs, () => this.network.mend())
   }
 
   /** The power fails everywhere. */

@@ -76,6 +76,8 @@ export class SimPeer implements End {
   life = 1
   alive = true
   diedMs = 0
+  /** It sleeps until then. */
+  wakesMs = 0
   leading: SimLeader | undefined
   readonly #world: JobWorld
   #view: { term: number; peer: SimPeer } | undefined
@@ -330,18 +332,25 @@ export class SimPeer implements End {
       const durationMs =
         kind < 0.03 ? 1_000 + 6_000 * random.next() : kind < 0.33 ? 0 : 10 + 300 * random.next()
       task.durationMs = durationMs
-      time.after(durationMs, () => {
-        if (this.life === life) this.#finish(task)
-      })
+      const finish = (): void => {
+        if (time.nowMs < this.wakesMs) time.after(this.wakesMs - time.nowMs + 1, finish)
+        else if (this.life === life) this.#finish(task)
+      }
+      time.after(durationMs, finish)
     }
   }
 
   #finish(task: Task): void {
-    const { jobId, id } = task
-    const { detached, random } = this.#world
     this.#busy -= 1
     this.#next()
-    const made = this.#compute(task)
+    const isCheckpoint = task.plan.nodes[task.run.stage.root]!.level?.pinned === true
+    if (isCheckpoint) this.#world.checkpoint.run(this, task.id, made => this.#end(task, made))
+    else this.#end(task, this.#compute(task))
+  }
+
+  #end(task: Task, made: number | 'runs again' | EndedOutcome): void {
+    const { jobId, id } = task
+    const { detached, random } = this.#world
     if (made === 'runs again') {
       task.isSuspect = true
       this.#queue.unshift(task)

@@ -31,6 +31,7 @@ export async function planOf(action: (context: SqlContext) => Promise<unknown>):
 
 const services: WorkerServices = {
   async *readBlock() {},
+  sendUpdates: () => Promise.resolve(),
   sendFilePiece: () => Promise.resolve(),
   readSmallBlocks: () => Promise.resolve([null]),
   async *fetchBuckets() {},

@@ -13,6 +13,7 @@ import {
   replicateCached,
   fetchCached,
   cachedBlockId,
+  contradicts,
   type CacheChange,
   type CacheContent,
   type CacheKey,
@@ -20,7 +21,7 @@ import {
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import { framed, CacheFiles, unframed } from '../worker/cache-files.ts'
-import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
+import { bytesIn, cacheKey, keyIn, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
 
 export interface CacheManagerParts {
   transport: Transport
@@ -62,6 +63,7 @@ interface Refusal {
  *
  * A local checkpoint cannot be recomputed, so a temporary peer holds its partitions only until `handOver` has moved
  * them to permanent peers. The leader never hears of them here, so every location that it knows is a permanent one.
+ * The first copy of such a partition stays: an attempt that brings other rows fails, and its retry finds that copy.
  */
 export class CacheManager {
   readonly cache: PartitionCache
@@ -74,6 +76,8 @@ export class CacheManager {
   readonly #isTemporary: boolean
   /** The partitions that wait for `handOver`, by attempt. An attempt computes at most one of a local checkpoint. */
   readonly #inTransit = new Map<string, CachedPartition>()
+  /** The attempts whose partition of a local checkpoint was refused, because this peer has other rows of it. */
+  readonly #refused = new Map<string, ShoalError>()
 
   constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
     this.#parts = parts
@@ -111,6 +115,8 @@ export class CacheManager {
       try {
         const content = await this.#receive(owner, key, body)
         if (content === undefined) return { kept: false }
+        const refusal = this.#refuseOtherRows(content)
+        if (refusal !== undefined) throw refusal
         this.cache.put(owner, session, content)
       } finally {
         this.cache.release(owner)
@@ -147,6 +153,11 @@ export class CacheManager {
   /** Caches a partition that a task has computed, and starts its replication. */
   put(owner: object, task: CacheProducer & { session: string }, content: CacheContent): void {
     const { jobId, session } = task
+    const refusal = this.#refuseOtherRows(content)
+    if (refusal !== undefined) {
+      this.#refused.set(keyOf(task), refusal)
+      return
+    }
     const entry = this.cache.put(owner, session, content)
     if (!this.#mayHold(entry)) {
       this.#inTransit.set(keyOf(task), entry)
@@ -167,9 +178,11 @@ export class CacheManager {
   /**
    * Copies the attempt's partition of a local checkpoint to as many permanent peers as its level has replicas. It does
    * nothing on a permanent peer. Call `endAttempt` afterwards.
-   * @throws CACHE_FULL if none has room, UNDER_REPLICATED if none took it for another reason, CANCELLED
+   * @throws CACHE_FULL if none has room, UNDER_REPLICATED if it was not stored for another reason, CANCELLED
    */
   async handOver(task: CacheProducer & { cancelled?: boolean }): Promise<void> {
+    const refusal = this.#refused.get(keyOf(task))
+    if (refusal !== undefined) throw refusal
     const entry = this.#inTransit.get(keyOf(task))
     if (entry === undefined) return
     // Another attempt has stored the partition, possibly with other rows, or nobody wants it any more.
@@ -182,7 +195,22 @@ export class CacheManager {
   endAttempt(task: CacheProducer): void {
     const entry = this.#inTransit.get(keyOf(task))
     this.#inTransit.delete(keyOf(task))
+    this.#refused.delete(keyOf(task))
     if (entry !== undefined) this.cache.drop(entry)
+  }
+
+  /** Discards a copy that contradicts the stored one, and returns an error after which its task is retried. */
+  #refuseOtherRows(content: CacheContent): ShoalError | undefined {
+    const { fingerprint, partition } = content
+    const stored = this.cache.get({ fingerprint, partition })
+    if (stored === undefined || !contradicts(stored, content)) return undefined
+    this.refuse(content)
+    this.#parts.share(stored)
+    return new ShoalError(
+      'UNDER_REPLICATED',
+      { path: cachedBlockId(content), acks: 0, wanted: 1 },
+      `another attempt has stored other rows as partition ${partition} of the local checkpoint`,
+    )
   }
 
   #mayHold({ level }: CachedPartition): boolean {
@@ -251,8 +279,7 @@ export class CacheManager {
     signal: AbortSignal,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
     const { transport, log } = this.#parts
-    const { fingerprint, partition, version } = key
-    const request = { fingerprint, partition, version }
+    const request = keyIn(key)
     for (const holder of holders) {
       if (holder === transport.self) continue
       try {
@@ -289,8 +316,8 @@ export class CacheManager {
   /** Never rejects. As in Spark, a missing replica is not an error. */
   async #replicate(entry: CachedPartition, copies: number): Promise<{ stored: number; refusals: Refusal[] }> {
     const { transport, log } = this.#parts
-    const { fingerprint, partition, version, session, level, sizeBytes } = entry
-    const head = { fingerprint, partition, version, session, level, sizeBytes }
+    const { partition, session, level, sizeBytes } = entry
+    const head = { ...keyIn(entry), session, level, sizeBytes }
     const refusals: Refusal[] = []
     let stored = 0
     for (const peer of this.#parts.replicaTargets(cacheKey(entry))) {

@@ -1,5 +1,5 @@
 import { invariant, pack, ShoalError, toWire } from '../../../base/index.ts'
-import type { FilePiece, PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
+import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
 import { bytesOfChunk, type FromWorker, type PartChunk, type ToWorker } from '../worker/worker-protocol.ts'
@@ -89,9 +89,18 @@ export class TaskRequestHandler {
         void this.#streams.feed(stream, signal => plain(services.fetchCached(key, holders, signal)))
         break
       }
-      case 'file-piece':
-        void this.#streams.feed(message.stream, signal => this.#receipt(message, signal))
+      case 'file-piece': {
+        const { stream, at, checksum, bytes } = message
+        void this.#streams.feed(stream, signal =>
+          receipt(() => services.sendFilePiece(task, { at, checksum, bytes }, signal)),
+        )
         break
+      }
+      case 'updates': {
+        const { stream, source, bytes } = message
+        void this.#streams.feed(stream, () => receipt(() => services.sendUpdates(task, source, bytes)))
+        break
+      }
       case 'credit':
         this.#streams.credit(message.stream, message.bytes)
         break
@@ -136,14 +145,6 @@ export class TaskRequestHandler {
     yield { bytes: new Uint8Array(pack(blocks)) }
   }
 
-  async *#receipt(
-    { at, checksum, bytes }: FilePiece,
-    signal: AbortSignal,
-  ): AsyncGenerator<{ bytes: Uint8Array }> {
-    await this.#services.sendFilePiece(this.task, { at, checksum, bytes }, signal)
-    yield { bytes: new Uint8Array() }
-  }
-
   /** The reservation belongs to the task, so it is released if the worker dies. */
   async #reserveCache(message: Extract<FromWorker, { type: 'reserve-cache' }>): Promise<void> {
     const { request, place, key, bytes } = message
@@ -167,6 +168,12 @@ export class TaskRequestHandler {
       this.#post({ ...taken, error: toWire(error) })
     }
   }
+}
+
+/** A stream that tells the worker when something has been delivered. */
+async function* receipt(deliver: () => Promise<void>): AsyncGenerator<{ bytes: Uint8Array }> {
+  await deliver()
+  yield { bytes: new Uint8Array() }
 }
 
 async function* plain(source: AsyncIterable<Uint8Array>): AsyncGenerator<{ bytes: Uint8Array }> {

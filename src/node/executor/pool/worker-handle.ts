@@ -3,7 +3,7 @@ import type { CacheKey, CallRecord, TaskOutcome } from '../../../rdd/index.ts'
 import { readCallFile } from '../calls-in-flight.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
 import type { AssignedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import { keyIn, type CachedPartition } from '../worker/partition-cache.ts'
 import { batchAfter } from '../worker/worker-cells.ts'
 import {
   callFileOf,
@@ -106,9 +106,8 @@ export class WorkerHandle implements TaskHost {
   }
 
   shareCached(entry: CachedPartition): void {
-    const { fingerprint, partition, version } = entry
     const at = this.#link.cacheLocation(entry)
-    if (at !== undefined) this.#post({ type: 'cached', key: { fingerprint, partition, version }, at })
+    if (at !== undefined) this.#post({ type: 'cached', key: keyIn(entry), at })
   }
 
   unshareCached({ fingerprint, partition }: CacheKey): void {

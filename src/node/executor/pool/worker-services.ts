@@ -1,6 +1,7 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type {
   CacheContent,
+  CachedSource,
   CacheKey,
   FilePiece,
   MapRange,
@@ -38,6 +39,8 @@ export interface WorkerServices {
   ): AsyncIterable<StreamChunk>
   reserveCache(task: RunningTask, place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>
   cachePartition(task: RunningTask, content: CacheContent): void
+  /** Resolves when the requester has the accumulator updates of a partition that the task is about to cache. */
+  sendUpdates(task: RunningTask, source: CachedSource, updates: Uint8Array): Promise<void>
   usedPartition(key: CacheKey, damaged: boolean): void
   /** Reads a cached partition from its holders. Throws NOT_FOUND if none has it. */
   fetchCached(key: CacheKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>

@@ -15,7 +15,7 @@ export interface AccumulatorSenderParts {
 /**
  * Sends a map task's accumulator updates to the requester (the program that runs the job), and retries until they
  * arrive or the job ends. `OutcomeHandler` stores the map output only afterwards, so any leader that finds the output
- * can rely on its updates having been delivered.
+ * can rely on its updates having been delivered. A worker caches a partition in the same way.
  */
 export class AccumulatorSender {
   readonly #parts: AccumulatorSenderParts
@@ -27,17 +27,17 @@ export class AccumulatorSender {
   /** Resolves when the requester has the updates. @throws CANCELLED if the job ends first */
   async send(
     owner: ResultOwner,
-    task: { jobId: string; shuffle: string; id: TaskId },
+    { id, ...source }: { jobId: string; id: TaskId; shuffle: string; map: number; isCached?: true },
     updates: Uint8Array,
   ): Promise<void> {
     const { deliver, signal, log } = this.#parts
-    const { jobId, shuffle, id } = task
+    const { jobId } = source
     const sizeBytes = updates.byteLength
     const backoff = new Backoff({ minMs: ACCUMULATOR.retryMs, maxMs: ACCUMULATOR.retryMaxMs })
     for (let at = 0; at < sizeBytes;) {
       const piece = updates.subarray(at, at + ACCUMULATOR.pieceBytes)
       try {
-        const head = { jobId, shuffle, map: id.partition, attempt: attemptKey(id), at, sizeBytes, piece }
+        const head = { ...source, attempt: attemptKey(id), at, sizeBytes, piece }
         await deliver(owner.requester, accumulatorUpdates, head)
         at += piece.byteLength
         backoff.reset()

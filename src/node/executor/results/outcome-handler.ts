@@ -55,7 +55,7 @@ export class OutcomeHandler {
           throw new ShoalError('PLAN_INVALID', { reason: 'a map task without an output name' })
         try {
           if (updates !== undefined)
-            await this.#ports.updates.send(job, { jobId, shuffle: output, id }, updates)
+            await this.#ports.updates.send(job, { jobId, id, shuffle: output, map: id.partition }, updates)
         } catch (error) {
           if (outcome.type === 'map-file') await this.#ports.store.discard(outputFileOf(task))
           throw error

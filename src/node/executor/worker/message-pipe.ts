@@ -179,6 +179,7 @@ function bodiesOf(message: Message): readonly Uint8Array[] {
     case 'chunk':
     case 'output':
     case 'file-piece':
+    case 'updates':
       return [message.bytes]
     case 'ended':
       return 'bytes' in message.outcome ? [message.outcome.bytes] : []
@@ -199,6 +200,7 @@ function withBodies<Any extends Message>(message: Any, bodies: readonly Uint8Arr
     case 'chunk':
     case 'output':
     case 'file-piece':
+    case 'updates':
       return { ...message, bytes }
     case 'ended':
       return 'bytes' in message.outcome ? { ...message, outcome: { ...message.outcome, bytes } } : message

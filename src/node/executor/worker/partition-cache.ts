@@ -77,7 +77,7 @@ export class PartitionCache {
     }
     const there = this.#entries.get(cacheKey(key))
     // The entry is stale: the map outputs that it was computed from have changed.
-    if (there !== undefined && !isOfVersion(there, key)) this.#drop(cacheKey(key), there)
+    if (there !== undefined && !isOfVersion(there, { version: key.version })) this.#drop(cacheKey(key), there)
     const made = this.#reserving.then(async () => {
       if (!(await this.#evictFor(tier, key.fingerprint, bytes)) || this.#over.has(owner)) return false
       this.#used[tier] += bytes
@@ -114,11 +114,9 @@ export class PartitionCache {
     }
     const before = this.#entries.get(key)
     if (before !== undefined) this.#remove(key, before)
-    const { fingerprint, partition, version, level, sizeBytes } = content
+    const { level, sizeBytes } = content
     const entry: CachedPartition = {
-      fingerprint,
-      partition,
-      version,
+      ...keyIn(content),
       session,
       level,
       sizeBytes,
@@ -253,6 +251,11 @@ export function bytesIn(tier: CacheTier, { chunks, file, sizeBytes }: CachedPart
 
 function framesOf(chunks: readonly Uint8Array[]): number {
   return chunks.length * FRAME_HEAD_BYTES
+}
+
+/** The key alone, for a message. */
+export function keyIn({ fingerprint, partition, version, checksum }: CacheKey): CacheKey {
+  return { fingerprint, partition, version, checksum }
 }
 
 export function cacheKey({ fingerprint, partition }: CacheKey): string {

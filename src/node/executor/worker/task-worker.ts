@@ -154,6 +154,11 @@ const ports: TaskPorts = {
     post({ type: 'file-piece', stream, ...piece })
     await Array.fromAsync(inbox.read(stream))
   },
+  async sendUpdates(source, bytes) {
+    const stream = inbox.open()
+    post({ type: 'updates', stream, source, bytes })
+    await Array.fromAsync(inbox.read(stream))
+  },
   broadcast(id) {
     const known = broadcasts.get(id)
     // Sent before the task began: it can only have been destroyed since.

@@ -1,7 +1,13 @@
 import { hasCode } from '../../../base/index.ts'
-import { isOfVersion, type CacheContent, type CacheKey, type CachedRows } from '../../../rdd/worker.ts'
+import {
+  isOfVersion,
+  type CacheContent,
+  type CacheKey,
+  type CachedRows,
+  type CacheVersion,
+} from '../../../rdd/worker.ts'
 import { readCacheFile } from './cache-files.ts'
-import { cacheKey } from './partition-cache.ts'
+import { cacheKey, keyIn } from './partition-cache.ts'
 import type { FromWorker, CacheLocation } from './worker-protocol.ts'
 
 export interface WorkerCacheParts {
@@ -13,7 +19,7 @@ export interface WorkerCacheParts {
   fetch(key: CacheKey, holders: readonly string[]): AsyncIterable<Uint8Array>
 }
 
-interface Copy extends Pick<CacheKey, 'version'> {
+interface Copy {
   chunks: readonly Uint8Array[]
   bytes: number
 }
@@ -25,8 +31,8 @@ interface Copy extends Pick<CacheKey, 'version'> {
  */
 export class WorkerCache {
   readonly #parts: WorkerCacheParts
-  readonly #known = new Map<string, Pick<CacheKey, 'version'> & { at: CacheLocation }>()
-  /** Least recently used first. */
+  readonly #known = new Map<string, CacheVersion & { at: CacheLocation }>()
+  /** Least recently used first. Each is of the version in `#known`. */
   readonly #copies = new Map<string, Copy>()
   #copiedBytes = 0
 
@@ -36,8 +42,10 @@ export class WorkerCache {
 
   share(key: CacheKey, at: CacheLocation): void {
     const name = cacheKey(key)
-    this.#known.set(name, { version: key.version, at })
-    if (at !== 'peer' || this.#copies.get(name)?.version !== key.version) this.#forgetCopy(name)
+    const before = this.#known.get(name)
+    this.#known.set(name, { ...keyIn(key), at })
+    if (at !== 'peer' || before?.version !== key.version || before?.checksum !== key.checksum)
+      this.#forgetCopy(name)
   }
 
   unshare(key: CacheKey): void {
@@ -53,19 +61,19 @@ export class WorkerCache {
 
   /** Passes a computed partition to the peer's cache. */
   put(content: CacheContent): void {
-    const { fingerprint, partition, version, level, sizeBytes } = content
-    const key = { fingerprint, partition, version }
+    const { level, sizeBytes } = content
+    const key = keyIn(content)
     if ('chunks' in content) {
       const { chunks } = content
       if (this.#parts.copiedBytesMax > 0) {
-        this.#known.set(cacheKey(key), { version, at: 'peer' })
+        this.share(key, 'peer')
         this.#copy(key, chunks)
-      } else this.#known.set(cacheKey(key), { version, at: { chunks } })
+      } else this.share(key, { chunks })
       this.#parts.post({ type: 'cache', content: { ...key, level, sizeBytes, chunks } })
       return
     }
     const { file, fileBytes } = content
-    this.#known.set(cacheKey(key), { version, at: { file, fileBytes } })
+    this.share(key, { file, fileBytes })
     this.#parts.post({ type: 'cache', content: { ...key, level, sizeBytes, file, fileBytes } })
   }
 
@@ -88,7 +96,7 @@ export class WorkerCache {
     if (at === 'peer') {
       const name = cacheKey(key)
       const copy = this.#copies.get(name)
-      if (copy === undefined || !isOfVersion(copy, key)) return undefined
+      if (copy === undefined) return undefined
       this.#copies.delete(name)
       this.#copies.set(name, copy)
       return copy.chunks
@@ -106,18 +114,18 @@ export class WorkerCache {
       yield* chunks
     } catch (error) {
       // Forget the partition, so that the next attempt recomputes it.
-      this.#known.delete(cacheKey({ fingerprint, partition }))
+      this.unshare({ fingerprint, partition })
       this.#parts.post({ type: 'used', key: { fingerprint, partition }, damaged: true })
       throw error
     }
   }
 
   async #fetch(
-    { fingerprint, partition, version }: CacheKey,
+    wanted: CacheKey,
     holders: readonly string[],
     isCopied: boolean,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
-    const key = { fingerprint, partition, version }
+    const key = keyIn(wanted)
     const chunks = this.#parts.fetch(key, holders)[Symbol.asyncIterator]()
     try {
       const first = await chunks.next()
@@ -148,12 +156,13 @@ export class WorkerCache {
     const name = cacheKey(key)
     this.#forgetCopy(name)
     const bytes = chunks.reduce((sum, { byteLength }) => sum + byteLength, 0)
-    if (bytes > this.#parts.copiedBytesMax || this.#known.get(name)?.version !== key.version) return
+    const known = this.#known.get(name)
+    if (bytes > this.#parts.copiedBytesMax || known === undefined || !isOfVersion(known, key)) return
     for (const oldest of this.#copies.keys()) {
       if (this.#copiedBytes + bytes <= this.#parts.copiedBytesMax) break
       this.#forgetCopy(oldest)
     }
-    this.#copies.set(name, { version: key.version, chunks, bytes })
+    this.#copies.set(name, { chunks, bytes })
     this.#copiedBytes += bytes
   }
 

@@ -5,6 +5,7 @@ import type { DraftAppend, DraftPlace } from '../../../dht/worker.ts'
 import {
   attemptKey,
   type CacheContent,
+  type CachedSource,
   type CacheKey,
   type CallCounts,
   type CallRecord,
@@ -184,6 +185,7 @@ export type FromWorker =
   | { type: 'calls'; counts: CallCounts }
   | { type: 'fetch-cached'; stream: number; key: CacheKey; holders: readonly string[] }
   | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: CacheKey; bytes: number }
+  | { type: 'updates'; stream: number; source: CachedSource; bytes: Uint8Array }
   | { type: 'cache'; content: CacheContent }
   /** A cached partition was read, or found to be corrupt. */
   | { type: 'used'; key: CacheKey; damaged: boolean }

@@ -38,7 +38,7 @@ import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { newSessionId } from '../../run-identity.ts'
-import { meshVersionFor } from '../version-gate.ts'
+import { meshVersionFor, VersionGate } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -77,6 +77,7 @@ export class JobClient implements JobRunner {
   readonly #unsent = new WeakSet<OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
   readonly #closer: JobCloser
+  readonly #gate: VersionGate
   readonly #submitter: JobSubmitter
   readonly #fetcher: ResultFetcher
   readonly #lease: SessionLease
@@ -105,7 +106,8 @@ export class JobClient implements JobRunner {
       [...((await options.workers?.(abort))?.values() ?? [])].reduce((sum, count) => sum + count, 0)
     this.#log = log
     this.#closer = new JobCloser(access, log, events => void this.#emitAll(events))
-    this.#submitter = new JobSubmitter(access, this.session, this.#closer)
+    this.#gate = new VersionGate(access)
+    this.#submitter = new JobSubmitter(access, this.session, this.#closer, this.#gate)
     this.#fetcher = new ResultFetcher(access, log)
     this.#lease = new SessionLease({
       renew: () => this.#renew(),
@@ -176,7 +178,8 @@ export class JobClient implements JobRunner {
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
     using offered = this.#shared.rows.offer(plan, isOneMachine)
     const profiling = this.#isProfiled && { profiledSession: this.session }
-    const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
+    const supported = await this.#gate.supported(offered.plan, options)
+    const bytes = encodePlan({ ...supported, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {

@@ -4,7 +4,7 @@ import { JOBS, submitJob } from '../../../rdd/client.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import type { JobCloser } from './job-closer.ts'
 import { earlierProgress } from '../repeated-work.ts'
-import { VersionGate } from '../version-gate.ts'
+import type { VersionGate } from '../version-gate.ts'
 import { takeResults, type OpenJob } from './open-job.ts'
 
 /**
@@ -19,11 +19,11 @@ export class JobSubmitter {
   /** Package warnings already printed, so that each appears once. */
   readonly #warned = new Set<string>()
 
-  constructor(access: MeshAccess, session: string, closer: JobCloser) {
+  constructor(access: MeshAccess, session: string, closer: JobCloser, gate: VersionGate) {
     this.#access = access
     this.#session = session
     this.#closer = closer
-    this.#gate = new VersionGate(access)
+    this.#gate = gate
   }
 
   async submit(job: OpenJob): Promise<void> {

@@ -58,7 +58,9 @@ export class SharedClient {
       // The update may belong to any job of this session, as map outputs outlive their job.
       if (!head.jobId.startsWith(`${this.#session}/`)) return {}
       const bytes = this.#assembled(head)
-      if (bytes !== undefined) this.#variables?.mapUpdates(head.shuffle, head.map, bytes)
+      if (bytes === undefined) return {}
+      if (head.isCached === true) this.#variables?.cachedUpdates([head.shuffle, head.map], bytes)
+      else this.#variables?.mapUpdates(head.shuffle, head.map, bytes)
       return {}
     })
   }

@@ -73,6 +73,7 @@ export class PartitionWriter {
   #scratch: SpilledChunks | undefined
   #sizeBytes = 0
   #fileBytes = 0
+  #checksum: number | undefined
 
   constructor(ports: CachePorts, key: CacheKey, level: CacheLevel, spill: TaskSpill) {
     this.#ports = ports
@@ -80,6 +81,12 @@ export class PartitionWriter {
     this.#level = level
     this.#spill = spill
     this.#tier = level.memory ? 'memory' : 'disk'
+    if (level.pinned === true) this.#checksum = 0
+  }
+
+  /** For a local checkpoint: the CRC-32 of the chunks so far. */
+  get checksum(): number | undefined {
+    return this.#checksum
   }
 
   /** Takes whole batches from the encoder when they make up a chunk. */
@@ -87,19 +94,24 @@ export class PartitionWriter {
     return encoder.encodedBytes < CHUNK_BYTES ? undefined : this.#put(encoder.take())
   }
 
-  /** Drains the encoder and passes the partition to the peer's cache. Returns all chunks, cached or not. */
-  async finish(encoder: RowEncoder): Promise<Iterable<Uint8Array>> {
+  /** Takes the last rows from the encoder. */
+  async drain(encoder: RowEncoder): Promise<void> {
     encoder.flush()
     if (encoder.encodedBytes > 0) await this.#put(encoder.take())
+  }
+
+  /** Passes the partition to the peer's cache. Returns all chunks, cached or not. */
+  store(): Iterable<Uint8Array> {
+    const key = { ...this.#key, checksum: this.#checksum }
     const { sizeBytes, file } = { sizeBytes: this.#sizeBytes, file: this.#file }
     if (this.#tier === 'memory') {
-      this.#ports.put({ ...this.#key, level: this.#level, sizeBytes, chunks: this.#chunks })
+      this.#ports.put({ ...key, level: this.#level, sizeBytes, chunks: this.#chunks })
       return this.#chunks
     }
     if (this.#tier === 'scratch') return this.#scratchChunks()
     const path = (file ?? this.#ports.openFile()).seal()
     this.#file = undefined
-    const cached = { ...this.#key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
+    const cached = { ...key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
     this.#ports.put(cached)
     return this.#ports.readFile(cached)
   }
@@ -112,6 +124,7 @@ export class PartitionWriter {
 
   async #put(chunk: Uint8Array): Promise<void> {
     this.#sizeBytes += chunk.length
+    if (this.#checksum !== undefined) this.#checksum = crc32(chunk, this.#checksum)
     if (this.#tier === 'memory') {
       if (await this.#ports.reserve('memory', this.#key, chunk.length)) {
         const shared = new Uint8Array(new SharedArrayBuffer(chunk.length))

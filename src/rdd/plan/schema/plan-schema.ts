@@ -260,7 +260,12 @@ export const node = z.discriminatedUnion('op', [
   /** Partition p is partition kept[p] of the parent; ascending. */
   z.object({ ...base, op: z.literal('prune'), parent: count, kept: z.array(count) }),
   /** A local checkpoint: partitions cached under this fingerprint, without lineage. Always `cached`. */
-  z.object({ ...base, op: z.literal('kept') }),
+  z.object({
+    ...base,
+    op: z.literal('kept'),
+    /** By partition, the checksum of the copy that counts. Null where it is unknown. */
+    checksums: z.array(count.nullable()).exactOptional(),
+  }),
   /** Stands for the parent of a shuffle that an earlier job has written (omitted-lineage.ts). No task computes it. */
   z.object({ ...base, op: z.literal('omitted') }),
   /** SQL over stored files and over partitions of the parents. */
@@ -389,4 +394,6 @@ export const plan = z.object({
   values: z.array(z.object({ id: text, bytes })).exactOptional(),
   /** Ids of the accumulators that the closures add to. The requester holds their totals. */
   accumulators: z.array(text).exactOptional(),
+  /** With it, a task delivers the accumulator updates of a partition before it caches that. Since mesh version 8. */
+  actionId: text.exactOptional(),
 })

@@ -137,9 +137,9 @@ describe('cache replicas', () => {
 
   const task = { jobId: 's/1', id: { stage: 0, partition: 3, attempt: 0 } }
 
-  async function keep(kept: CacheManager, level: CacheLevel): Promise<void> {
+  async function keep(kept: CacheManager, level: CacheLevel, checksum?: number): Promise<void> {
     const owner = {}
-    const key = { fingerprint: 'f', partition: 3 }
+    const key = { fingerprint: 'f', partition: 3, checksum }
     await kept.cache.reserve(owner, 'memory', key, 30)
     const content: CacheContent = { ...key, level, sizeBytes: 30, chunks: [chunk(10, 1), chunk(20, 2)] }
     kept.put(owner, { ...task, session: 's' }, content)
@@ -195,6 +195,30 @@ describe('cache replicas', () => {
       a.endAttempt(task)
       expect([a, b, c].map(({ cache }) => cache.get(key)?.level)).toEqual([undefined, undefined, pinned])
       expect([told, a.takeChanges(), a.cache.memoryBytes]).toEqual([['c 3'], [], 0])
+    })
+
+    test('are never replaced by other rows, and fail the attempt that brings those', async () => {
+      const [a, b] = [await peer('a', 100, 0, true), await peer('b', 100)]
+      await keep(b, pinned, 1)
+      for (const late of [a, b]) {
+        await keep(late, pinned, 2)
+        await expect(late.handOver(task)).rejects.toMatchObject({ code: 'UNDER_REPLICATED' })
+        late.endAttempt(task)
+        await keep(late, pinned, 1)
+        await late.handOver(task)
+        late.endAttempt(task)
+      }
+      expect([b.cache.get(key)?.checksum, b.cache.count]).toEqual([1, 1])
+    })
+
+    test('are read from the holder that has the accepted rows', async () => {
+      const [a, b, c] = [await peer('a', 100), await peer('b', 100), await peer('c', 100)]
+      await keep(b, pinned, 1)
+      await keep(c, pinned, 2)
+      const read = (holders: string[]) =>
+        gather(a.fetch({ ...key, checksum: 2 }, holders, new AbortController().signal))
+      await expect(read(['b'])).rejects.toMatchObject({ code: 'NOT_FOUND' })
+      expect(await read(['b', 'c'])).toEqual(rows)
     })
 
     test('are not handed over by a cancelled attempt', async () => {
