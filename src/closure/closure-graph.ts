@@ -146,3 +146,10 @@ export interface SourceLocation {
   /** From 1. */
   column: number
 }
+
+/** The ids of the nodes that a node, or a part of one, refers to. */
+export function referencesIn(part: unknown): number[] {
+  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return []
+  if ('kind' in part && part.kind === 'node' && 'id' in part) return [Number(part.id)]
+  return Object.values(part).flatMap(referencesIn)
+}

@@ -28,9 +28,11 @@ export type { PackageDependency } from './package-dependency.ts'
 export {
   assignsCaptured,
   capturesObjects,
-  completedAfterYield,
+  completesAfterYield,
   mayReuseObjects,
 } from './syntax/closure-traits.ts'
+export { secondParameterOf } from './syntax/comparator.ts'
+export { checkLostChanges } from './state/lost-changes.ts'
 export { isGenerator, mayWait } from './syntax/may-wait.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { reusableSource } from './syntax/reusable-source.ts'

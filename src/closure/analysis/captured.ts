@@ -1,6 +1,12 @@
 import { basename } from 'node:path'
 import { decodeClosure } from '../closure-codec.ts'
-import type { ClosureLinks, FunctionNode, Node, Value as GraphValue } from '../closure-graph.ts'
+import {
+  referencesIn,
+  type ClosureLinks,
+  type FunctionNode,
+  type Node,
+  type Value as GraphValue,
+} from '../closure-graph.ts'
 import { PLAIN_VALUE } from '../shared-handle.ts'
 import { positionsIn } from '../source-maps.ts'
 import { functionSyntax } from '../syntax/function-syntax.ts'
@@ -74,7 +80,7 @@ export class CapturedValues {
   #expose(values: Values, isInPure = this.#interpreter.heap.isInPure): void {
     const { heap } = this.#interpreter
     const exposed = this.#exposed.getOrInsertComputed(isInPure, () => [])
-    exposed.push(...values)
+    for (const value of values) exposed.push(value)
     const wasInPure = heap.isInPure
     heap.isInPure = isInPure
     heap.expose(exposed.slice())
@@ -95,15 +101,19 @@ export class CapturedValues {
     this.#values.set(value.id, converted)
     if (converted.kind === 'container') this.#fill(converted, node)
     // Its methods may change whatever it refers to.
-    if (converted === UNKNOWN) this.#expose(referencesIn(node).flatMap(each => this.#convert(each)))
+    if (converted === UNKNOWN) this.#expose(this.#referenced(node))
     if (this.#sharedNodes.has(value.id))
       this.#expose([converted], heap.isInPure || this.#pureNodes.has(value.id))
     return [converted]
   }
 
+  #referenced(node: Node): Values {
+    return referencesIn(node).flatMap(id => this.#convert({ kind: 'node', id }))
+  }
+
   /** A pure function whose source is unknown, such as one of a package. */
   #opaqueFunction(node: Node, id: number): Closure {
-    const referenced = (): Values => referencesIn(node).flatMap(each => this.#convert(each))
+    const referenced = (): Values => this.#referenced(node)
     // Its only free name stands for the unknown code.
     const free = (): Values => this.#interpreter.heap.expose(referenced())
     const closure = {
@@ -244,12 +254,6 @@ function contentOf(node: Node): [keys: GraphValue[], items: GraphValue[]] {
     typeof key === 'string' ? { kind: 'primitive', value: key } : key,
   )
   return [keys, node.properties.map(({ value }) => value)]
-}
-
-function referencesIn(part: unknown): GraphValue[] {
-  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return []
-  if ('kind' in part && part.kind === 'node' && 'id' in part) return [{ kind: 'node', id: Number(part.id) }]
-  return Object.values(part).flatMap(referencesIn)
 }
 
 function labelOf({ name, source, location, sourceMap }: FunctionNode): string | undefined {

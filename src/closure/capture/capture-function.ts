@@ -11,6 +11,7 @@ import { isFakeClock, readsClock } from './fake-clock.ts'
 import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
+import { accessOf, type Access } from '../state/access.ts'
 import { changesCopy } from '../syntax/mutations.ts'
 import { variablesRead } from './environment-reads.ts'
 import { assignedExports, isCopiedByMember } from '../imported-values.ts'
@@ -157,6 +158,7 @@ export class FunctionCapturer {
         readsFiles ||= mayReadFiles(value, use)
         if (location !== undefined && this.#holdsPath(name, use, value, location.url))
           this.#warnOfPaths(pathWarnings(fn, location))
+        const access = use.assigned || use.mutations.length > 0 ? accessOf(source, name) : undefined
         const site = {
           ...user,
           capture: captures.length,
@@ -179,8 +181,15 @@ export class FunctionCapturer {
               isMember: true,
             })
         } else if (!use.early)
-          this.#trace.variables.push({ ...site, name, value, assigned: use.assigned, isMember: false })
-        captures.push(this.#captured(name, use, value))
+          this.#trace.variables.push({
+            ...site,
+            name,
+            value,
+            assigned: use.assigned,
+            isMember: false,
+            access,
+          })
+        captures.push(this.#captured(name, use, value, access))
       })
     }
     const { files } = this.#graph
@@ -294,10 +303,11 @@ export class FunctionCapturer {
     }
   }
 
-  #captured(name: string, use: VariableUse, value: unknown): Capture {
+  #captured(name: string, use: VariableUse, value: unknown, access: Access | undefined): Capture {
     const isCopied = (part: object): boolean =>
       !types.isProxy(part) && !(part instanceof SharedHandle) && this.#origins.reference(part) === undefined
-    if (use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))) {
+    const isChanged = use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))
+    if (isChanged && access?.isCache !== true) {
       this.#cursor.warn(
         `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
       )

@@ -8,14 +8,7 @@ import { closureLimits } from '../config.ts'
 import { isCopiedByMember } from '../imported-values.ts'
 import { CaptureTrace, linkClosures } from './link-closures.ts'
 import { rebuildable, describeUnserializable } from '../native-objects.ts'
-import {
-  assignsVariables,
-  isLiveAccessor,
-  keysOfNative,
-  keysOfView,
-  namedKeys,
-  ownKeys,
-} from './own-properties.ts'
+import { isLiveAccessor, keysOfNative, keysOfView, namedKeys, ownKeys } from './own-properties.ts'
 import { textsOf, withInferredNames } from './environment-reads.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
@@ -172,7 +165,7 @@ class Capturer {
       this.#holder = next
       this.#nodes[next.id] = next.make()
       // Depth first and in source order, so that an error names the first offending variable.
-      this.#pending.push(...this.#pending.splice(before).reverse())
+      for (const each of this.#pending.splice(before).reverse()) this.#pending.push(each)
     }
     this.#cursor.warnOfSize()
     const { warnings, sizeBytes } = this.#cursor
@@ -383,7 +376,7 @@ class Capturer {
           ...(!enumerable && { hidden: true as const }),
         }
         const isLive = isPrototype ? (get ?? set) !== undefined : isLiveAccessor(get, set)
-        if (!isLive && (set !== undefined || (get !== undefined && assignsVariables(get))))
+        if (!isLive && set !== undefined)
           this.#cursor.warn(
             `the accessor ${String(key)} is read once, and tasks get a plain property; use methods`,
           )

@@ -1,5 +1,14 @@
 import type { ClosureLinks } from '../closure-graph.ts'
+import type { Access } from '../state/access.ts'
 import { sharedVariables, type VariableSite } from './variable-identity.ts'
+
+export interface TracedVariable extends VariableSite {
+  /** The function's node, and the variable's index in its captures. */
+  node: number
+  capture: number
+  /** Absent if the function only reads the variable. */
+  access?: Access | undefined
+}
 
 /** Records which of the program's objects and variables a closure was copied from, as input for `linkClosures`. */
 export class CaptureTrace {
@@ -9,7 +18,7 @@ export class CaptureTrace {
   readonly holders = new Map<object, object | undefined>()
   /** Objects whose identity matters: all except stateless functions that are only called. */
   readonly stateful = new Set<object>()
-  readonly variables: (VariableSite & { node: number; capture: number })[] = []
+  readonly variables: TracedVariable[] = []
 
   /** The program's own functions among the objects. */
   readonly functions: Function[] = []

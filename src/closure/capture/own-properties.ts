@@ -1,5 +1,7 @@
 import { types } from 'node:util'
-import { inspector } from '../function-inspector.ts'
+import { orUndefined } from '../../base/fallbacks.ts'
+import { inspector, type InspectedLocation } from '../function-inspector.ts'
+import { accessOf } from '../state/access.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { isPlainData } from './plain-data.ts'
 import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../value-shape.ts'
@@ -69,21 +71,34 @@ const PURE_GLOBALS = new Set(
 )
 
 /**
- * Whether an accessor is serialized as functions, which requires that they use only `this` and captured data. Any other
- * getter is read once in the program, because it may use local files, assign a variable or throw.
+ * Whether an accessor is serialized as functions: if they use only `this` and captured data, or if each read changes a
+ * variable. Any other getter is read once in the program, because it may use local files or throw.
  */
 export function isLiveAccessor(get: Function | undefined, set: Function | undefined): boolean {
-  if ((get ?? set) === undefined || !usesOnlyData(get) || !usesOnlyData(set)) return false
-  return get === undefined || !(/\bthrow\b/.test(textOf(get)) || assignsVariables(get))
+  if (get === undefined) return set !== undefined && usesOnlyData(set)
+  if (hasState(get)) return true
+  if (!usesOnlyData(get) || !usesOnlyData(set)) return false
+  return (
+    !/\bthrow\b/.test(textOf(get)) &&
+    functionSource(textOf(get))
+      .free.uses.values()
+      .every(({ assigned }) => !assigned)
+  )
 }
 
-export function assignsVariables(fn: Function): boolean {
-  return (
-    usesOnlyData(fn) &&
-    functionSource(textOf(fn))
-      .free.uses.values()
-      .some(({ assigned }) => assigned)
+/** A getter that only fills its cache, as in `return (config ??= load())`, or counts its calls, always gives one value. */
+function hasState(get: Function): boolean {
+  const source = orUndefined(() => functionSource(textOf(get)))
+  if (source === undefined) return false
+  const accesses = [...source.free.uses].flatMap(([name, use]) =>
+    use.assigned ? accessOf(source, name) : [],
   )
+  const changes = accesses.some(({ affects, isCache }) => affects !== 'nothing' && !isCache)
+  return changes && !isOfLibrary(inspector().locate(get))
+}
+
+function isOfLibrary(location: InspectedLocation | undefined): boolean {
+  return /^node:|\/node_modules\//.test(location?.url ?? '')
 }
 
 function usesOnlyData(accessor: Function | undefined): boolean {
@@ -91,7 +106,7 @@ function usesOnlyData(accessor: Function | undefined): boolean {
   const text = textOf(accessor)
   if (isNativeText(text)) return false
   const { scopes, location } = inspector().inspect(accessor)
-  if (/^node:|\/node_modules\//.test(location?.url ?? '')) return false
+  if (isOfLibrary(location)) return false
   try {
     const { uses, obstacle, dynamicImports } = functionSource(text).free
     const isData = (name: string): boolean => {

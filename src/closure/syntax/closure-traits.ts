@@ -2,6 +2,8 @@ import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode } from '../closure-graph.ts'
+import { accessOf } from '../state/access.ts'
+import type { VariableUse } from './free-variables.ts'
 import { functionSource } from './function-source.ts'
 import { changedAfterYield } from './late-changes.ts'
 import { reusesObjects } from './object-reuse.ts'
@@ -12,7 +14,7 @@ import { parseProgram } from './simple-syntax.ts'
 /** How a closure treats the objects that it hands on. */
 interface ObjectUse {
   mayReuse: boolean
-  completedLate: string | undefined
+  completesLate: boolean
 }
 
 /** Each stage of a job may ask about the same closure again. */
@@ -23,16 +25,17 @@ export function mayReuseObjects(closure: Uint8Array): boolean {
   return objectUseOf(closure).mayReuse
 }
 
-/** The variable of an object that it yields only once, and changes afterwards. */
-export function completedAfterYield(closure: Uint8Array): string | undefined {
-  return objectUseOf(closure).completedLate
+/** Whether it yields an object only once, and changes it afterwards. */
+export function completesAfterYield(closure: Uint8Array): boolean {
+  return objectUseOf(closure).completesLate
 }
 
 function objectUseOf(closure: Uint8Array): ObjectUse {
   return objectUses.getOrInsertComputed(closure, () => {
     const program = programOf(closure)
     const mayReuse = program === undefined || reusesObjects(program)
-    return { mayReuse, completedLate: program && mayReuse ? changedAfterYield(program) : undefined }
+    const completesLate = program !== undefined && mayReuse && changedAfterYield(program) !== undefined
+    return { mayReuse, completesLate }
   })
 }
 
@@ -41,13 +44,15 @@ function programOf(closure: Uint8Array): AnyNode | undefined {
   return parseProgram(`[${sources.join(',')}]`)
 }
 
-/** Whether it assigns a captured variable, or a property of one, or clears a captured map or set. */
+/** Whether it assigns a captured variable, or a property of one, or clears a captured map or set. Caches do not count. */
 export function assignsCaptured(closure: Uint8Array): boolean {
-  const uses = functionsOf(closure).flatMap(({ source }) => [...functionSource(source).free.uses.values()])
-  return uses.some(
-    ({ assigned, mutations }) =>
-      assigned || mutations.some(({ method }) => method === undefined || method === 'clear'),
-  )
+  const assigns = ({ assigned, mutations }: VariableUse): boolean =>
+    assigned || mutations.some(({ method }) => method === undefined || method === 'clear')
+  return functionsOf(closure)
+    .map(({ source }) => functionSource(source))
+    .some(source =>
+      source.free.uses.entries().some(([name, use]) => assigns(use) && !accessOf(source, name).isCache),
+    )
 }
 
 /** Whether it has other objects than functions and packages, or a variable in which it could keep one. */

@@ -4,7 +4,7 @@ import { changedBy, loopsAround, pathOf, sitesOf, type Site } from './sites.ts'
 
 /**
  * Recognizes a generator that yields each object once, and completes it afterwards: `yield (group = []); group.push(x)`.
- * No row shows such a change, whereas a reused object is yielded again. This leads to a warning, so doubtful code passes.
+ * No row shows such a change, whereas a reused object is yielded again. Holding the rows takes memory, so doubtful code passes.
  */
 
 /** A place where a variable, or a member of a collection, gets a value. */

@@ -41,6 +41,14 @@ export function simpleArrow(
   return names && result && { parameter, names, result }
 }
 
+/** `null`, `undefined`, or the `void 0` of compilers. */
+export function isNullish(node: AnyNode): boolean {
+  if (node.type === 'UnaryExpression') return node.operator === 'void'
+  return node.type === 'Identifier'
+    ? node.name === 'undefined'
+    : node.type === 'Literal' && node.raw === 'null'
+}
+
 export function childrenOf(node: AnyNode): AnyNode[] {
   return Object.values(node).flat().filter(isNode)
 }

@@ -1,9 +1,10 @@
-import { completedAfterYield, mayReuseObjects } from '../../closure/index.ts'
+import { types } from 'node:util'
+import { completesAfterYield, mayReuseObjects } from '../../closure/index.ts'
 import { copyRow } from '../../rows/index.ts'
-import { closureRefs } from '../plan/plan-graph.ts'
 import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
+import { isAsyncIterable } from '../task/blocks/iterables.ts'
 import { closuresInTask, type Branch } from './branch.ts'
-import type { FusedStep } from './loop-spec.ts'
+import type { FusedStep, UserFunction } from './loop-spec.ts'
 import type { TaskContext } from './task-context.ts'
 
 /**
@@ -29,24 +30,26 @@ function writesObjectFile(fn: FunctionRef): boolean {
 }
 
 /** Copies the elements at the end of a branch. */
-export function copyingStep(task: TaskContext, branch: Branch, held: Held, operator: string): FusedStep {
-  if (held === 'rows') warnOfLateChanges(task, branch)
+export function copyingStep(_task: TaskContext, _branch: Branch, held: Held, operator: string): FusedStep {
   return { op: 'map', fn: held === 'rows' ? copyRow : copyKey, operator }
 }
 
-function warnOfLateChanges(task: TaskContext, branch: Branch): void {
-  // A step over a whole partition, such as glom(), may hold the rows of earlier steps until they are complete.
-  const last = branch.steps.findLastIndex(({ step }) => step.op === 'mapPartitions' && !holdsRows(step))
-  const closures = last < 0 ? closuresInTask(task.plan, branch) : closureRefs(branch.steps.slice(last))
-  for (const { id } of closures) {
-    const variable = completedAfterYield(task.plan.closures[id] ?? new Uint8Array())
-    if (variable === undefined) continue
-    task.warn(
-      `late change of ${variable}`,
-      `a generator changes "${variable}" after it has yielded it, but a row keeps the value that it had at its yield: ` +
-        `yield it once it is complete, or collect the rows first, as in rows => [...generator(rows)]`,
-    )
+/** Makes a generator that completes its rows after their `yield` run to its end before it passes any on. */
+export function withCompleteRows(fn: UserFunction, closure: Uint8Array): UserFunction {
+  if (!completesAfterYield(closure)) return fn
+  return (...args) => {
+    const rows: unknown = fn(...args)
+    if (!types.isGeneratorObject(rows)) return rows
+    return isAsyncIterable(rows) ? heldAsync(rows) : held(rows)
   }
+}
+
+function* held(rows: Iterable<unknown>): Generator {
+  yield* Array.from(rows)
+}
+
+async function* heldAsync(rows: AsyncIterable<unknown>): AsyncGenerator {
+  yield* await Array.fromAsync(rows)
 }
 
 /** Other elements than pairs pass, so that the sink reports them. */

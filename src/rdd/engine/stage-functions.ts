@@ -8,6 +8,7 @@ import { resolveFunction } from './builtins.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { CodeNames, CodeUse } from './code-names.ts'
 import type { UserFunction } from './loop-spec.ts'
+import { withCompleteRows } from './reused-rows.ts'
 import { awaitedClosure, notingOrigin, tracked, type CallShape, type Origin } from './tracked-functions.ts'
 
 /** A worker's compiled code and closure state for one job. */
@@ -116,7 +117,8 @@ export class StageFunctions {
         const { id, links } = part
         const closure = plan.closures[id]
         if (closure === undefined) throw invalid(`there is no closure ${id}`)
-        const fn = deserialize(closure, { links, state: this.#state, step: name }) as UserFunction
+        const made = deserialize(closure, { links, state: this.#state, step: name }) as UserFunction
+        const fn = withCompleteRows(made, closure)
         return part === awaited?.closure ? this.#tracked(fn, part, awaited.shape, name) : fn
       },
       name,

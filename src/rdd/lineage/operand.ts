@@ -1,12 +1,13 @@
 import {
   captureFunction,
   linkClosures,
+  secondParameterOf,
   type CaptureOptions,
   type TracedClosure,
 } from '../../closure/index.ts'
-import { checkFunction } from './arguments.ts'
+import { checkFunction, invalid } from './arguments.ts'
 import { partitioning } from './builders.ts'
-import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'
+import type { Lineage, LineageFn, Partitioning, UserFunction } from './lineage.ts'
 
 /** The RDD that an operator or action is called on: its lineage, and the settings for capturing user functions. */
 export interface Operand {
@@ -32,12 +33,12 @@ export function operatorFn(
   operator: string,
 ): LineageFn {
   linkClosures([captured(parent, fn, operator).trace])
-  return user(fn)
+  return noted({ kind: 'user', fn }, operator)
 }
 
 /** Wraps the function of an action. That runs now, so the function is captured only this once. */
 export function actionFn(dataset: Operand, fn: UserFunction, action: string): LineageFn {
-  return { kind: 'user', fn, captured: captured(dataset, fn, action) }
+  return noted({ kind: 'user', fn, captured: captured(dataset, fn, action) }, action)
 }
 
 /** Partitioning by an operator's optional `numPartitions` and `partitionFunc`. */
@@ -51,6 +52,18 @@ export function partitionedBy(
   return partitioning(operator, numPartitions, fn)
 }
 
+const calledForEffects = new WeakSet<LineageFn>()
+
+/** Whether the function's operator ignores what it returns. */
+export function dropsResult(fn: LineageFn): boolean {
+  return calledForEffects.has(fn)
+}
+
+function noted(fn: LineageFn, operator: string): LineageFn {
+  if (operator.startsWith('forEach')) calledForEffects.add(fn)
+  return fn
+}
+
 const ORDER_BY_KEY = /^(?:sortBy|sortByKey|repartitionAndSortWithinPartitions|min|max|top|takeOrdered)$/
 
 function captured(
@@ -59,12 +72,23 @@ function captured(
   operator: string,
 ): TracedClosure {
   checkFunction(fn, operator)
-  // `parseInt` is a key function, although it declares a radix.
-  if (ORDER_BY_KEY.test(operator) && fn.length === 2 && fn !== parseInt)
-    environment.onWarning(
-      `${operator}() takes a key function, not a comparator, and passes one argument: write row => row.price`,
-    )
   const closure = captureFunction(fn, { ...environment.capture, operator })
+  if (ORDER_BY_KEY.test(operator) && fn.length === 2) checkKeyFunction(closure, operator, environment)
   for (const warning of closure.warnings) environment.onWarning(`${operator}(): ${warning}`)
   return closure
+}
+
+/** @throws PLAN_INVALID for a function that needs a second argument */
+function checkKeyFunction(
+  { root, nodes }: TracedClosure,
+  operator: string,
+  environment: CaptureEnvironment,
+): void {
+  // Built-ins such as `parseInt` are key functions. Those of packages often pass optional arguments on.
+  if (root.kind !== 'node') return
+  const node = nodes[root.id]
+  const use = node?.kind === 'function' ? secondParameterOf(node.source) : 'unclear'
+  const text = `${operator}() takes a key function, not a comparator, and passes one argument: write row => row.price`
+  if (use === 'needed') throw invalid(text)
+  if (use === 'unclear') environment.onWarning(text)
 }

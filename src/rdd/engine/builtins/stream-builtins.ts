@@ -34,7 +34,7 @@ export const STREAM_BUILTINS: Record<string, BuiltinFactory> = {
     const invoke: Invoke = (...further) => fn(element, ...further)
     const { result, failure } = await caller.call(
       element,
-      caller.needsWholeResults ? toEnd(invoke, calling) : invoke,
+      caller.needsWholeResults ? toEnd(invoke, calling.signal) : invoke,
     )
     if (!isIterable(result) && !isAsyncIterable(result))
       throw notIterable('the function of flatMapAsync', result)
@@ -110,7 +110,7 @@ function mapBatches(
       const isWhole = caller.needsWholeResults || concurrency > 1
       const { result: results, failure } = await caller.call(
         rows,
-        isWhole ? toEnd(invoke, { signal, task }) : toArrayEnd(invoke),
+        isWhole ? toEnd(invoke, signal) : toArrayEnd(invoke),
       )
       // The array of `onError` may hold promises too.
       if (Array.isArray(results)) return { ready: await settled(results), failure }
@@ -122,8 +122,8 @@ function mapBatches(
 }
 
 /** Makes reading the results part of the call. */
-function toEnd(invoke: Invoke, { signal, task }: Pick<Calling, 'signal' | 'task'>): Invoke {
-  return (...further) => wholeResults(invoke(...further), further[0]?.signal ?? signal, task)
+function toEnd(invoke: Invoke, signal: AbortSignal): Invoke {
+  return (...further) => wholeResults(invoke(...further), further[0]?.signal ?? signal)
 }
 
 /** Makes the promises in an array part of the call, and leaves a generator unread. */

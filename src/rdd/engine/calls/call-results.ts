@@ -1,9 +1,10 @@
+import { types } from 'node:util'
+import { copyRow } from '../../../rows/index.ts'
 import { isPromise } from '../../../rows/values/awaited.ts'
 import { isAsyncIterable, isIterable } from '../../task/blocks/iterables.ts'
 import { ENGINE } from '../../task/config.ts'
 import { failedWith } from '../../task/failed-element.ts'
 import { RowSizes } from '../../task/row-sizes.ts'
-import type { StreamContext } from '../../task/stream-step.ts'
 
 /** Turns what calls return, which may be arrays, iterables or generators, into the chunks of a stream. */
 
@@ -39,27 +40,18 @@ export function settled(results: unknown[]): unknown[] | Promise<unknown[]> {
 }
 
 /** Reads the results of a call to their end, because a generator may fail halfway. Other values pass unchanged. */
-export async function wholeResults(
-  returned: unknown,
-  signal: AbortSignal,
-  task: Pick<StreamContext, 'warn'>,
-): Promise<unknown> {
+export async function wholeResults(returned: unknown, signal: AbortSignal): Promise<unknown> {
   const results = await returned
   if (Array.isArray(results)) return await settled(results)
   if (!isLazy(results)) return results
   const all: unknown[] = []
   for await (const result of results) {
     signal.throwIfAborted()
-    if (typeof result === 'object' && result !== null && result === all.at(-1))
-      task.warn('reused result', REUSED)
-    all.push(result)
+    // A generator may change its object for the next row.
+    all.push(types.isGeneratorObject(results) ? copyRow(result) : result)
   }
   return all
 }
-
-const REUSED =
-  'a generator yields one object repeatedly, but with retries, timeoutMs, onError or concurrent batches its rows are held ' +
-  'until it ends, so all of them get its last value: yield a new object each time'
 
 /** Runs a generator beside other calls up to the first object that it yields, which it may change when it resumes. */
 export async function firstResults(results: Lazy, input: unknown): Promise<CallResults> {

@@ -137,16 +137,14 @@ test('accessors that use only their object stay accessors, and stateful ones are
   }
   expect(await there(() => ((basket.last = 'fig'), basket.size))).toBe(1)
   let n = 0
+  const padded = count => String(count).padStart(2, '0')
   const ids = {
     get next() {
-      return ++n
+      return padded(++n)
     },
   }
-  const warnings = []
-  createLocal({ onWarning: text => warnings.push(text) })
-    .range(1)
-    .map(() => ids.next)
-  expect(warnings.join()).toMatch(/accessor next is read once/)
+  expect(await there(() => [ids.next, ids.next])).toEqual(['01', '02'])
+  expect(n).toBe(0)
 })
 
 test('using a replaced Math function causes a warning', () => {

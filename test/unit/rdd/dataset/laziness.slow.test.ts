@@ -57,7 +57,7 @@ describe('operators', () => {
     const counted = {
       get factor() {
         reads += 1
-        return reads
+        return 1
       },
     }
     const sum = mesh.range(1, 4).aggregate(
@@ -125,15 +125,14 @@ describe('operators', () => {
     )
   })
 
-  test('warn about assignments to captured variables, which the driver does not see', async () => {
+  test('warn about a captured counter, which the driver does not see', async () => {
     const warnings: string[] = []
     const mesh = createLocal({ onWarning: text => warnings.push(text) })
     let total = 0
-    await mesh.range(3).forEach(n => {
-      total += n
-    })
+    const sums = mesh.parallelize([1, 2], 1).map(n => (total += n))
+    expect(await sums.collect()).toEqual([1, 3])
     expect(total).toBe(0)
-    expect(warnings).toEqual([expect.stringMatching(/^forEach\(\): .*total/)])
+    expect(warnings).toEqual([expect.stringMatching(/^map\(\): .*total/)])
   })
 
   test('resolve free variables in the globals option', async () => {

@@ -9,20 +9,23 @@ async function warningsOf(program: (mesh: Local) => Promise<unknown>): Promise<s
   return warnings
 }
 
-test('passing a comparator instead of a key function warns and suggests the fix', async () => {
+test('a comparator in place of a key function is refused', async () => {
   const comparator = (a: number, b?: number): number => a - b!
-  const warnings = await warningsOf(async mesh => {
-    const numbers = mesh.parallelize([3, 1, 2])
-    const pairs = numbers.keyBy(n => n)
-    numbers.sortBy(comparator)
-    pairs.sortByKey(true, 1, comparator)
-    await numbers.min(comparator)
-    await numbers.max(comparator)
-    await numbers.top(1, comparator)
-    await numbers.takeOrdered(1, comparator)
-  })
-  const operators = warnings.map(text => /^(\w+)\(\).* not a comparator.* row => row\.price/.exec(text)?.[1])
-  expect(operators).toEqual(['sortBy', 'sortByKey', 'min', 'max', 'top', 'takeOrdered'])
+  await using mesh = createLocal()
+  const numbers = mesh.parallelize([3, 1, 2])
+  const pairs = numbers.keyBy(n => n)
+  const calls = {
+    sortBy: () => numbers.sortBy(comparator),
+    sortByKey: () => pairs.sortByKey(true, 1, comparator),
+    min: () => numbers.min(comparator),
+    max: () => numbers.max(comparator),
+    top: () => numbers.top(1, comparator),
+    takeOrdered: () => numbers.takeOrdered(1, comparator),
+  }
+  for (const [name, call] of Object.entries(calls))
+    await expect(Promise.try<unknown, []>(call)).rejects.toThrow(
+      `${name}() takes a key function, not a comparator`,
+    )
 })
 
 test('key functions and reducers get no warning', async () => {
@@ -30,6 +33,8 @@ test('key functions and reducers get no warning', async () => {
     const texts = mesh.parallelize(['10', '9'])
     expect(await texts.sortBy(parseInt).collect()).toEqual(['9', '10'])
     await texts.max((text, radix = 10) => parseInt(text, radix))
+    await texts.max((text, radix?: number) => parseInt(text, radix ?? 10))
+    await texts.max((text, _index?: number) => text.length)
     await texts.reduce((a, b) => a + b)
   })
   expect(warnings).toEqual([])

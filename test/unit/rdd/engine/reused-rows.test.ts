@@ -127,7 +127,7 @@ test.each([
   expect(changedAfterYield(parseProgram(`[function* (rows) { ${body} }]`))).toBe(variable)
 })
 
-test('a group that is filled after its yield gives a warning, unless the groups are collected first', async () => {
+test('a group that is filled after its yield is complete', async () => {
   function* runs(numbers) {
     let run
     for (const n of numbers) {
@@ -135,17 +135,39 @@ test('a group that is filled after its yield gives a warning, unless the groups 
       run.push(n)
     }
   }
-  const outcome = async step => {
-    const warnings: string[] = []
-    await using mesh = createLocal({ onWarning: text => warnings.push(text) })
-    return [await step(mesh.parallelize([1, 2, 5], 1)).collect(), warnings]
+  async function* asyncRuns(numbers) {
+    let run
+    for await (const n of numbers) {
+      if (run?.at(-1) !== n - 1) yield (run = [])
+      run.push(n)
+    }
   }
-  const lost = [[[], []], [expect.stringContaining('changes "run" after it has yielded it')]]
+  await using mesh = createLocal({ onWarning: text => expect.unreachable(text) })
+  const numbers = mesh.parallelize([1, 2, 5], 1)
   const whole = [[1, 2], [5]]
-  expect(await outcome(rdd => rdd.mapPartitions(runs))).toEqual(lost)
-  expect(await outcome(rdd => rdd.mapPartitions(rows => runs(rows)).sortBy(() => 0, true, 1))).toEqual(lost)
-  expect(await outcome(rdd => rdd.mapPartitions(rows => [...runs(rows)]))).toEqual([whole, []])
-  expect(await outcome(rdd => rdd.mapPartitions(runs).glom())).toEqual([[whole], []])
+  for (const groups of [
+    numbers.mapPartitions(runs),
+    numbers.mapPartitions(asyncRuns),
+    numbers.mapPartitions(rows => runs(rows)).sortBy(() => 0, true, 1),
+    numbers.mapPartitions(rows => [...runs(rows)]),
+    numbers.glom().flatMap(runs),
+    numbers.glom().flatMapAsync(asyncRuns, { retries: 1 }),
+  ])
+    expect(await groups.collect()).toEqual(whole)
+  const lengths = numbers.mapPartitions(runs).map(run => run.length)
+  expect(await lengths.collect()).toEqual([2, 1])
+})
+
+test('with retries, a reused object has the value of each yield', async () => {
+  await using mesh = createLocal()
+  const steps = mesh.parallelize([3], 1).flatMapAsync(
+    async function* (count) {
+      const row = { n: 0 }
+      for (; row.n < count; row.n++) yield ['key', row]
+    },
+    { retries: 1 },
+  )
+  expect(await steps.values().collect()).toEqual([{ n: 0 }, { n: 1 }, { n: 2 }])
 })
 
 test('a copy is encoded as its row was, whatever changes later', () => {
