@@ -18,7 +18,8 @@ export {
   startRows,
   watchInputs,
 } from './api/served/served-query.ts'
-export type { SourceColumn } from './delta/log/source-types.ts'
+export type { Collation, SourceColumn } from './delta/log/source-types.ts'
+export { collationKey } from './duckdb/collation-key.ts'
 export { jsonText } from './duckdb/json-value.ts'
 export { zonedText } from './duckdb/value-text.ts'
 export { isSpecialSyntax, windowName } from './parser/names/item-printer.ts'

@@ -21,6 +21,8 @@ export const testsPostgres = requiresTools || (BIN !== undefined && hasServer(BI
 export interface PostgresServer {
   url: string
   client: Client
+  /** The server finds compiled locales here. */
+  folder: string
 }
 
 /** A server with an empty database for all tests of a file or suite. */
@@ -44,7 +46,7 @@ export function serverFolder(resources: AsyncDisposableStack) {
   resources.defer(remove)
   const owner = serverOwner()
   if (owner !== undefined) chownSync(folder, owner.uid, owner.gid)
-  return { folder, remove, options: { cwd: folder, env: { LC_ALL: 'C' }, ...owner } }
+  return { folder, remove, options: { cwd: folder, env: { LC_ALL: 'C', LOCPATH: folder }, ...owner } }
 }
 
 /**
@@ -104,7 +106,7 @@ export async function startPostgres(
   const client = new Client({ connectionString: url, connectionTimeoutMillis: START_TIMEOUT_MS })
   await client.connect()
   resources.defer(() => client.end())
-  return { url, client }
+  return { url, client, folder }
 }
 
 function hasServer(folder: string): boolean {

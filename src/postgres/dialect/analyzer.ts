@@ -63,7 +63,7 @@ export class Analyzer implements AsyncDisposable {
 
   /** One at a time. @throws PostgresError */
   async translate({ sql, parameters, values, inputZones, tables }: TranslationRequest): Promise<Translation> {
-    const { ownTypes, ...schema } = await this.#schemas.of(tables)
+    const { ownTypes, collations, ...schema } = await this.#schemas.of(tables)
     // Any other could be a type or table of another user, which an error would then name.
     const given = parameters.map(oid =>
       oid === 0 || this.#builtIns.types.has(oid)
@@ -95,6 +95,7 @@ export class Analyzer implements AsyncDisposable {
           ...this.#builtIns,
           types,
           ownTypes,
+          collations,
           tables: declared,
           parameters: constants,
         }),

@@ -71,9 +71,9 @@ export interface PostgresMirrorOptions extends ActionOptions, PostgresColumnOpti
   /** The name of the table in the mesh, or its path. The first call creates it. */
   into: string
   /**
-   * Records the PostgreSQL type of each column and the primary key, so that `shoal_pg` answers as the source does. The
-   * stored values stay the same. `false` removes the record.
-   * @default false for a new table, and otherwise the table's present choice
+   * Records the PostgreSQL type and collation of each column and the primary key, so that `shoal_pg` answers as the source
+   * does. The stored values stay the same. `false` removes the record.
+   * @default true
    */
   sourceTypes?: boolean
   /**

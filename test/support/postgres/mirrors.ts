@@ -8,13 +8,13 @@ import { connectTo, useListener } from './use-listener.ts'
 
 const FIRST_USER_OID = 16_384
 
-/** A real PostgreSQL, and a peer that mirrors its tables with `sourceTypes`. */
+/** A real PostgreSQL, and a peer that mirrors its tables. */
 export function useMirrors() {
   const postgres = usePostgres()
   const server = useListener({ cachesResults: true })
   const source = (sql: string) => postgres().client.query(sql)
   const mirror = (table: string, into = table) =>
-    server.peer.mesh.mirrorPostgres(postgres().url, table, { into, sourceTypes: true })
+    server.peer.mesh.mirrorPostgres(postgres().url, table, { into })
 
   async function connect(url = server.url()) {
     const dashboard = await connectTo(url, 'shoal_pg')

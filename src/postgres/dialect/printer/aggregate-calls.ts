@@ -6,11 +6,14 @@ import { hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { fixed } from '../values/numerics.ts'
 import { Value } from '../values/value.ts'
+import { pickCollated } from './collated.ts'
 import { groupKey, inheritedOrder, inputOrder, orderBy, sortKeys, targetIndex, targetValue } from './keys.ts'
 import { clause, print, typeName, type Scope, type SortKey } from './scope.ts'
 
 /** The aggregates of DuckDB whose results depend on the order of their rows. */
 const ORDERED = new Set(['list', 'string_agg'])
+/** The aggregates of PostgreSQL that choose among their values by their order. */
+const PICKING = new Set(['min', 'max', 'mode', 'percentile_disc'])
 /** The `aggkind` of those without WITHIN GROUP. */
 const NORMAL = 'n'
 
@@ -46,7 +49,11 @@ export function aggregateCall(node: NodeOf<'AGGREF'>, scope: Scope): Value {
     node.aggkind === NORMAL || ORDERED.has(callee) || callee === 'count'
       ? `${callee}(${isDistinct ? 'DISTINCT ' : ''}${given.join(', ')}${ORDERED.has(callee) ? order() : ''})${filter.sql}`
       : `${callee}(${given.join(', ')}) WITHIN GROUP (${order()})${filter.sql}`
-  return call(name, args, typeName(node.aggtype, scope), Object.assign(apply, { isDistinct }))
+  const aggregate = (given: readonly Value[]): Value =>
+    call(name, given, typeName(node.aggtype, scope), Object.assign(apply, { isDistinct }))
+  // WITHIN GROUP has no rule for a char(n).
+  const picks = PICKING.has(name) && (node.aggkind === NORMAL || !args.some(hasOwnOrdering))
+  return picks ? pickCollated(args, node.inputcollid, scope, aggregate) : aggregate(args)
 }
 
 export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
@@ -66,12 +73,10 @@ export function windowCall(node: NodeOf<'WINDOWFUNC'>, scope: Scope): Value {
   const filter = filterOf(node.aggfilter, scope)
   const over = `${filter.sql} OVER (${partition}${orderBy(order)}${frameOf(window, scope)})`
   const apply: Aggregator = (callee, ...given) => `${callee}(${given.join(', ')})${over}`
-  return call(
-    name,
-    node.args.map(each => print(each, filter.scope)),
-    typeName(node.wintype, scope),
-    apply,
-  )
+  const args = node.args.map(each => print(each, filter.scope))
+  const aggregate = (given: readonly Value[]): Value =>
+    call(name, given, typeName(node.wintype, scope), apply)
+  return PICKING.has(name) ? pickCollated(args, node.inputcollid, scope, aggregate) : aggregate(args)
 }
 
 function windowOrder(window: NodeOf<'WINDOWCLAUSE'>, scope: Scope): SortKey[] {

@@ -4,6 +4,7 @@ import type { Node, NodeOf } from '../tree/nodes.ts'
 import { unlessNull } from '../values/checks.ts'
 import { constantValue } from '../values/constants.ts'
 import { nullOf, Value } from '../values/value.ts'
+import { collatedOperands } from './collated.ts'
 import { print, typeName, type Scope } from './scope.ts'
 
 /** The nodes that become calls of the table's rules. */
@@ -44,12 +45,10 @@ function argumentsOf(nodes: readonly Node[], scope: Scope): Value[] {
   return Array.from(args, each => each ?? new Value('NULL', 'default', { constant: '' }))
 }
 
-export function operatorCall({ opno, args, opresulttype }: NodeOf<'OPEXPR'>, scope: Scope): Value {
-  return call(
-    scope.statement.operators.get(opno)!,
-    args.map(each => print(each, scope)),
-    typeName(opresulttype, scope),
-  )
+export function operatorCall(node: NodeOf<'OPEXPR'>, scope: Scope): Value {
+  const name = scope.statement.operators.get(node.opno)!
+  const args = node.args.map(each => print(each, scope))
+  return call(name, collatedOperands(name, args, node.inputcollid, scope), typeName(node.opresulttype, scope))
 }
 
 export function keywordCall({ op, type, typmod }: NodeOf<'SQLVALUEFUNCTION'>, scope: Scope): Value {

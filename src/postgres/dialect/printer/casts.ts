@@ -25,7 +25,7 @@ function isString(type: string): boolean {
 
 /** PostgreSQL's `CoercionForm` of a cast that the query has written. */
 const EXPLICIT_CAST = 1
-/** `default`, `C` and `POSIX`, which all sort by bytes here. */
+/** `default`, `C` and `POSIX`. */
 const COLLATIONS = new Set([100, 950, 951])
 
 /** A stand-in is a domain over text, so PostgreSQL would apply the operators of text to it. */

@@ -6,6 +6,7 @@ import { checked, refuseWhen } from '../values/checks.ts'
 import { shownType } from '../values/source-types.ts'
 import { fieldsOf, isCollated, STAND_IN_PREFIX, Value } from '../values/value.ts'
 import { mapItems, reusing, withVariables } from '../values/variables.ts'
+import { collatedOperands } from './collated.ts'
 import { print, type Scope } from './scope.ts'
 
 /** The comparisons that have a syntax of their own. */
@@ -59,12 +60,16 @@ export function nullIf(pair: readonly Value[]): Value {
 }
 
 /** `x = ANY (array)` and its relatives, which include IN. */
-export function arrayComparison({ opno, useOr, args }: NodeOf<'SCALARARRAYOPEXPR'>, scope: Scope): string {
+export function arrayComparison(
+  { opno, useOr, args, inputcollid }: NodeOf<'SCALARARRAYOPEXPR'>,
+  scope: Scope,
+): string {
   const operator = scope.statement.operators.get(opno)!
   const left = print(args[0]!, scope)
   const array = print(args[1]!, scope)
   const { items = [] } = array.facts
-  const compare = (a: Value, b: Value): Value => call(operator, [a, b], 'bool')
+  const compare = (a: Value, b: Value): Value =>
+    call(operator, collatedOperands(operator, [a, b], inputcollid, scope), 'bool')
   if (items.length === 0)
     return withVariables([left, array], (a, list) =>
       quantified(
@@ -91,13 +96,20 @@ function quantified(results: Value, deciding: boolean): string {
 }
 
 /** `(a, b) < (c, d)`: the first pair that is not equal decides. */
-export function rowComparison({ opnos, largs, rargs }: NodeOf<'ROWCOMPAREEXPR'>, scope: Scope): string {
+export function rowComparison(
+  { opnos, largs, rargs, inputcollids }: NodeOf<'ROWCOMPAREEXPR'>,
+  scope: Scope,
+): string {
   const operator = scope.statement.operators.get(opnos[0]!)!
   return reusing(
     [...largs, ...rargs].map(each => print(each, scope)),
     (...values) => {
       const compare = (name: string, at: number): Value =>
-        call(name, [values[at]!, values[largs.length + at]!], 'bool')
+        call(
+          name,
+          collatedOperands(name, [values[at]!, values[largs.length + at]!], inputcollids[at]!, scope),
+          'bool',
+        )
       const from = (at: number): string =>
         at === largs.length - 1
           ? compare(operator, at).sql

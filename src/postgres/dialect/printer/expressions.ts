@@ -8,6 +8,7 @@ import { cast, fieldsOf, itemShape, recordOf, Value } from '../values/value.ts'
 import { aggregateCall, windowCall } from './aggregate-calls.ts'
 import { functionCall, jsonConstructor, keywordCall, operatorCall, subscript } from './calls.ts'
 import { castArray, castThroughText, castToDomain, collate, relabel } from './casts.ts'
+import { pickCollated } from './collated.ts'
 import { columnReference } from './columns.ts'
 import { arrayComparison, isDistinct, nullIf, nullTest, rowComparison } from './conditions.ts'
 import { groupKey } from './keys.ts'
@@ -89,7 +90,9 @@ function expression(node: Node, scope: Scope): Value {
     case 'COALESCEEXPR':
       return oneOf('coalesce', all(node.args))
     case 'MINMAXEXPR': {
-      const result = oneOf(node.op === 0 ? 'greatest' : 'least', all(node.args))
+      const result = pickCollated(all(node.args), node.inputcollid, scope, args =>
+        oneOf(node.op === 0 ? 'greatest' : 'least', args),
+      )
       checkKey(result.shape, 'sorting')
       return result
     }

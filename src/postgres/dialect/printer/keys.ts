@@ -4,6 +4,7 @@ import { checkKey, groupable } from '../rules/comparisons.ts'
 import { hasOwnOrdering, orderingOf } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { cast, Value } from '../values/value.ts'
+import { collatedKey, collationOf } from './collated.ts'
 import { clause, print, type Scope, type SortKey } from './scope.ts'
 
 /** The keys of GROUP BY, ORDER BY, DISTINCT and PARTITION BY. They refer to the entries of a target list. */
@@ -85,10 +86,12 @@ export function directionOf({ reverse_sort, nulls_first }: KeyClause): string {
 }
 
 export function sortKeys(keys: readonly KeyClause[], targets: Targets, scope: Scope): SortKey[] {
-  return keys.map(key => ({
-    sql: keySql(targetValue(targets[targetIndex(key.tleSortGroupRef, targets)]!, scope), 'sorting'),
-    direction: directionOf(key),
-  }))
+  return keys.map(key => {
+    const target = targets[targetIndex(key.tleSortGroupRef, targets)]!
+    const value = targetValue(target, scope)
+    const sorted = collatedKey(value, collationOf(target.expr), scope) ?? value
+    return { sql: keySql(sorted, 'sorting'), direction: directionOf(key) }
+  })
 }
 
 export function orderBy(keys: readonly SortKey[]): string {

@@ -7,6 +7,7 @@ import { hasOwnOrdering } from '../rules/times/comparable.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { asStored } from '../values/table-columns.ts'
 import { columnName, Value } from '../values/value.ts'
+import { collatedKey, collationOf } from './collated.ts'
 import { dependentColumns } from './dependent-columns.ts'
 import { printValue } from './expressions.ts'
 import { fromItem } from './from-items.ts'
@@ -84,7 +85,7 @@ function printLevel(scope: Scope, use: QueryUse, onAnchor?: (columns: readonly V
     query.cteList.map(each => printCte(each, scope)),
   )
   const body = query.setOperations
-    ? sorted(setOperation(query.setOperations, scope, onAnchor), query, use)
+    ? sorted(setOperation(query.setOperations, scope, onAnchor), scope, use)
     : printSelect(scope, use)
   const limits = rowCount('LIMIT', query.limitCount, scope) + rowCount('OFFSET', query.limitOffset, scope)
   const needsSort = use === 'result' || limits !== '' || query.hasDistinctOn
@@ -105,10 +106,10 @@ function printCte({ ctename, ctequery, cterecursive }: NodeOf<'COMMONTABLEEXPR'>
   return `${name} AS ${scope.statement.volatileCount > volatileBefore ? 'MATERIALIZED ' : ''}(${relation.sql})`
 }
 
-function sorted(relation: Relation, query: Query, use: QueryUse): Relation {
+function sorted(relation: Relation, scope: Scope, use: QueryUse): Relation {
   const names = relation.columns.map((_, at) => columnName(at))
   const keys = ownOrder(
-    query,
+    scope,
     relation.columns.map(({ shape }, at) => new Value(names[at]!, shape)),
   )
   if (keys.every(({ sql }) => names.includes(sql))) return { ...relation, order: keys }
@@ -119,12 +120,19 @@ function sorted(relation: Relation, query: Query, use: QueryUse): Relation {
 }
 
 /** @param targets The values of the target list, in which the result's columns come first. */
-function ownOrder({ sortClause, targetList }: Query, targets: readonly Value[]): SortKey[] {
+function ownOrder(scope: Scope, targets: readonly Value[]): SortKey[] {
+  const { sortClause, targetList } = scope.query
   return sortClause.map(key => {
     const at = targetIndex(key.tleSortGroupRef, targetList)
-    const sql = keySql(targets[at]!, 'sorting')
     const target = targets[at]!
-    const isComputed = targetList[at]!.resjunk || (hasOwnOrdering(target) && !target.facts.isVolatile)
+    const collated = collatedKey(target, collationOf(targetList[at]!.expr), scope)
+    if (collated?.facts.isVolatile && !targetList[at]!.resjunk)
+      refuse('sorting by a random text of the result, in a query of a mirror', 'compute it in a subquery')
+    const sql = keySql(collated ?? target, 'sorting')
+    const isComputed =
+      collated !== undefined ||
+      targetList[at]!.resjunk ||
+      (hasOwnOrdering(target) && !target.facts.isVolatile)
     return { sql: isComputed ? sql : columnName(at), direction: directionOf(key) }
   })
 }
@@ -140,7 +148,7 @@ function printSelect(scope: Scope, use: QueryUse): Relation {
     .map(each => (scope.parent ? each : asStored(each)))
   const columns = targets.filter((_, at) => !query.targetList[at]!.resjunk)
   const inherits = query.sortClause.length === 0 && !query.hasTargetSRFs && !isDistinct
-  const keys = inherits ? inheritedOrder(scope) : ownOrder(query, targets)
+  const keys = inherits ? inheritedOrder(scope) : ownOrder(scope, targets)
   const items = columns.map(String)
   const exposed = (key: SortKey): SortKey =>
     columns.some((_, at) => key.sql === columnName(at))

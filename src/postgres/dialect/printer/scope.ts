@@ -1,4 +1,4 @@
-import type { MirrorColumn } from '../../../sql/serving.ts'
+import type { Collation, MirrorColumn } from '../../../sql/serving.ts'
 import { refuse } from '../refusal.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import type { OwnTypes } from '../values/own-types.ts'
@@ -24,6 +24,8 @@ export interface Statement extends BuiltIns {
   tables: ReadonlyMap<number, DeclaredTable>
   /** `types` has their names too. */
   ownTypes: OwnTypes
+  /** Those that do not sort by bytes, by OID. */
+  collations: ReadonlyMap<number, Collation>
   /** The constants for $1, $2 and so on. */
   parameters: readonly Node[]
   aliasCount: number

@@ -2,6 +2,7 @@ import { refuse } from '../refusal.ts'
 import { comparedOperands, COMPARISON_OPERATORS } from '../rules/comparisons.ts'
 import type { Node, NodeOf } from '../tree/nodes.ts'
 import { arrayShape, columnName, Value } from '../values/value.ts'
+import { collatedOperands } from './collated.ts'
 import { areSortable } from './conditions.ts'
 import { orderBy } from './keys.ts'
 import { nested, newAlias, print, type Scope } from './scope.ts'
@@ -48,7 +49,10 @@ function comparison(
     const operator = scope.statement.operators.get(testexpr.opno)!
     const pair = testexpr.args.map(each => print(each, inner))
     if (COMPARISON_OPERATORS.includes(operator) && areSortable(pair)) {
-      const [left, right] = comparedOperands(operator, pair)
+      const [left, right] = comparedOperands(
+        operator,
+        collatedOperands(operator, pair, testexpr.inputcollid, scope),
+      )
       return `(${left!} ${operator} ${isAny ? 'ANY' : 'ALL'} (${right === subqueryColumns[0]!.sql ? sql : `SELECT ${right!} ${from}`}))`
     }
   }

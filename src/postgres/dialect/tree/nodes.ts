@@ -4,8 +4,8 @@
  */
 
 const OPERATOR = {
-  read: { opno: 'number', opresulttype: 'number', args: 'node[]' },
-  ignored: 'opfuncid opretset opcollid inputcollid',
+  read: { opno: 'number', opresulttype: 'number', args: 'node[]', opcollid: 'number', inputcollid: 'number' },
+  ignored: 'opfuncid opretset',
 } as const
 
 export const NODES = {
@@ -107,20 +107,29 @@ export const NODES = {
   },
 
   VAR: {
-    read: { varno: 'number', varattno: 'number', varnullingrels: 'number[]', varlevelsup: 'number' },
-    ignored: 'vartype vartypmod varcollid varreturningtype varnosyn varattnosyn',
+    read: {
+      varno: 'number',
+      varattno: 'number',
+      varnullingrels: 'number[]',
+      varlevelsup: 'number',
+      varcollid: 'number',
+    },
+    ignored: 'vartype vartypmod varreturningtype varnosyn varattnosyn',
   },
   CONST: {
-    read: { consttype: 'number', constvalue: 'bytes?' },
-    ignored: 'consttypmod constcollid constlen constbyval constisnull',
+    read: { consttype: 'number', constvalue: 'bytes?', constcollid: 'number' },
+    ignored: 'consttypmod constlen constbyval constisnull',
   },
-  PARAM: { read: { paramkind: 'number', paramid: 'number' }, ignored: 'paramtype paramtypmod paramcollid' },
+  PARAM: {
+    read: { paramkind: 'number', paramid: 'number', paramcollid: 'number' },
+    ignored: 'paramtype paramtypmod',
+  },
   OPEXPR: OPERATOR,
   DISTINCTEXPR: OPERATOR,
   NULLIFEXPR: OPERATOR,
   SCALARARRAYOPEXPR: {
-    read: { opno: 'number', useOr: 'boolean', args: 'node[]' },
-    ignored: 'opfuncid hashfuncid negfuncid inputcollid',
+    read: { opno: 'number', useOr: 'boolean', args: 'node[]', inputcollid: 'number' },
+    ignored: 'opfuncid hashfuncid negfuncid',
   },
   FUNCEXPR: {
     read: {
@@ -129,47 +138,66 @@ export const NODES = {
       funcretset: 'boolean',
       funcvariadic: 'boolean',
       args: 'node[]',
+      funccollid: 'number',
     },
-    ignored: 'funcformat funccollid inputcollid',
+    ignored: 'funcformat inputcollid',
   },
   NAMEDARGEXPR: { read: { arg: 'node', argnumber: 'number' }, ignored: 'name' },
   SQLVALUEFUNCTION: { read: { op: 'number', type: 'number', typmod: 'number' }, ignored: '' },
   RELABELTYPE: {
-    read: { arg: 'node', resulttype: 'number', relabelformat: 'number' },
-    ignored: 'resulttypmod resultcollid',
+    read: { arg: 'node', resulttype: 'number', relabelformat: 'number', resultcollid: 'number' },
+    ignored: 'resulttypmod',
   },
   COERCETODOMAIN: {
     read: { arg: 'node', resulttype: 'number' },
     ignored: 'resulttypmod resultcollid coercionformat',
   },
-  COERCEVIAIO: { read: { arg: 'node', resulttype: 'number' }, ignored: 'resultcollid coerceformat' },
+  COERCEVIAIO: {
+    read: { arg: 'node', resulttype: 'number', resultcollid: 'number' },
+    ignored: 'coerceformat',
+  },
   ARRAYCOERCEEXPR: {
-    read: { arg: 'node', elemexpr: 'node', resulttype: 'number' },
-    ignored: 'resulttypmod resultcollid coerceformat',
+    read: { arg: 'node', elemexpr: 'node', resulttype: 'number', resultcollid: 'number' },
+    ignored: 'resulttypmod coerceformat',
   },
   COLLATEEXPR: { read: { arg: 'node', collOid: 'number' }, ignored: '' },
   BOOLEXPR: { read: { boolop: 'string', args: 'node[]' }, ignored: '' },
   NULLTEST: { read: { arg: 'node', nulltesttype: 'number', argisrow: 'boolean' }, ignored: '' },
   BOOLEANTEST: { read: { arg: 'node', booltesttype: 'number' }, ignored: '' },
-  CASEEXPR: { read: { arg: 'node?', args: 'CASEWHEN[]', defresult: 'node' }, ignored: 'casetype casecollid' },
+  CASEEXPR: {
+    read: { arg: 'node?', args: 'CASEWHEN[]', defresult: 'node', casecollid: 'number' },
+    ignored: 'casetype',
+  },
   CASEWHEN: { read: { expr: 'node', result: 'node' }, ignored: '' },
   CASETESTEXPR: { read: {}, ignored: 'typeId typeMod collation' },
-  COALESCEEXPR: { read: { args: 'node[]' }, ignored: 'coalescetype coalescecollid' },
-  MINMAXEXPR: { read: { op: 'number', args: 'node[]' }, ignored: 'minmaxtype minmaxcollid inputcollid' },
+  COALESCEEXPR: { read: { args: 'node[]', coalescecollid: 'number' }, ignored: 'coalescetype' },
+  MINMAXEXPR: {
+    read: { op: 'number', args: 'node[]', minmaxcollid: 'number', inputcollid: 'number' },
+    ignored: 'minmaxtype',
+  },
   ARRAYEXPR: {
-    read: { array_typeid: 'number', elements: 'node[]', multidims: 'boolean' },
-    ignored: 'array_collid element_typeid list_start list_end',
+    read: { array_typeid: 'number', elements: 'node[]', multidims: 'boolean', array_collid: 'number' },
+    ignored: 'element_typeid list_start list_end',
   },
   SUBSCRIPTINGREF: {
-    read: { refrestype: 'number', refupperindexpr: 'node?[]', reflowerindexpr: 'node?[]', refexpr: 'node' },
-    ignored: 'refcontainertype refelemtype reftypmod refcollid refassgnexpr',
+    read: {
+      refrestype: 'number',
+      refupperindexpr: 'node?[]',
+      reflowerindexpr: 'node?[]',
+      refexpr: 'node',
+      refcollid: 'number',
+    },
+    ignored: 'refcontainertype refelemtype reftypmod refassgnexpr',
   },
   ROWEXPR: { read: { args: 'node[]', colnames: 'string[]' }, ignored: 'row_typeid row_format' },
   ROWCOMPAREEXPR: {
-    read: { opnos: 'number[]', largs: 'node[]', rargs: 'node[]' },
-    ignored: 'cmptype opfamilies inputcollids',
+    read: { opnos: 'number[]', largs: 'node[]', rargs: 'node[]', inputcollids: 'number[]' },
+    ignored: 'cmptype opfamilies',
   },
-  FIELDSELECT: { read: { arg: 'node', fieldnum: 'number' }, ignored: 'resulttype resulttypmod resultcollid' },
+  FIELDSELECT: {
+    read: { arg: 'node', fieldnum: 'number', resultcollid: 'number' },
+    ignored: 'resulttype resulttypmod',
+  },
   /** The ignored fields belong to the constructors that are refused. */
   JSONCONSTRUCTOREXPR: {
     read: {
@@ -201,9 +229,10 @@ export const NODES = {
       aggfilter: 'node?',
       aggkind: 'string',
       agglevelsup: 'number',
+      aggcollid: 'number',
+      inputcollid: 'number',
     },
-    ignored:
-      'aggcollid inputcollid aggtranstype aggargtypes aggstar aggvariadic aggpresorted aggsplit aggno aggtransno',
+    ignored: 'aggtranstype aggargtypes aggstar aggvariadic aggpresorted aggsplit aggno aggtransno',
   },
   WINDOWFUNC: {
     read: {
@@ -213,8 +242,10 @@ export const NODES = {
       aggfilter: 'node?',
       winref: 'number',
       ignore_nulls: 'number',
+      wincollid: 'number',
+      inputcollid: 'number',
     },
-    ignored: 'wincollid inputcollid runCondition winstar winagg',
+    ignored: 'runCondition winstar winagg',
   },
 } as const
 

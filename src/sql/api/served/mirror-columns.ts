@@ -5,6 +5,7 @@ import type { Snapshot } from '../../delta/log/snapshot.ts'
 import {
   SOURCE_TYPES,
   sourceTypesOf,
+  type Collation,
   type SourceColumn,
   type SourceTypes,
 } from '../../delta/log/source-types.ts'
@@ -16,7 +17,7 @@ import type { TableLookup } from '../../sources/files-source.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { columnNamed, pickedColumns, type Origins } from './picked-columns.ts'
 
-/** What a mirror with `sourceTypes` records about one of its columns. */
+/** What a mirror records about one of its columns. */
 export interface MirrorFacts {
   /** Its type in PostgreSQL. Absent if the column is not stored as the connector stores that type. */
   source?: SourceColumn | undefined
@@ -24,6 +25,8 @@ export interface MirrorFacts {
   keyPosition?: number | undefined
   /** Another write has followed the last refresh, so values may not be as PostgreSQL prints them, and keys may repeat. */
   isAltered?: boolean | undefined
+  /** That of the source's database, for the texts that are computed from other types. */
+  defaultCollation?: Collation | undefined
 }
 
 export type MirrorColumn = TypedColumn & MirrorFacts
@@ -76,6 +79,7 @@ export class MirrorColumns {
         source: sources.get(name),
         keyPosition: key.includes(name) ? key.indexOf(name) : undefined,
         isAltered,
+        defaultCollation: record.defaultCollation,
       },
     }))
   }

@@ -99,7 +99,7 @@ export async function mirrorPostgres(
   const statement = new StatementTrace(`${action.name ?? METHOD} into ${into}`)
   return await runWrite({ callSite: actionSite(), statement, isOneStatement: true }, runner, () =>
     refreshTable(context, into, copy, action, refresh =>
-      refresh.run(selection, sourceTypes, replace ?? false),
+      refresh.run(selection, sourceTypes ?? true, replace ?? false),
     ),
   )
 }
@@ -157,11 +157,7 @@ class Refresh implements Disposable {
     this.#action = action
   }
 
-  async run(
-    selection: Selection,
-    sourceTypes: boolean | undefined,
-    replace: boolean,
-  ): Promise<MirroredTable> {
+  async run(selection: Selection, sourceTypes: boolean, replace: boolean): Promise<MirroredTable> {
     const { files } = this.#context.environment
     const last = this.#table && (await storedPosition(files, this.#table, this.#action))
     const guard = new MirrorGuard(selection.target, this.#table, last, replace)
@@ -171,9 +167,8 @@ class Refresh implements Disposable {
     const { rows, rowCount, changes, columns, position, declared, origin } = read
 
     const recorded = this.#table?.metadata.configuration ?? {}
-    const isDeclared = sourceTypes ?? SOURCE_TYPES in recorded
     const properties = Object.entries({
-      [SOURCE_TYPES]: isDeclared ? JSON.stringify(declared.types) : undefined,
+      [SOURCE_TYPES]: sourceTypes ? JSON.stringify(declared.types) : undefined,
       [MIRROR_ORIGIN]: JSON.stringify(origin),
     })
     const changed = properties.filter(([key, value]) => value !== recorded[key])
@@ -183,7 +178,7 @@ class Refresh implements Disposable {
       : await this.#replace(rows, stamp)
 
     const isIncremental = changes !== undefined
-    const refreshed = { ...read, path: this.#path, table: this.#table, last, isDeclared }
+    const refreshed = { ...read, path: this.#path, table: this.#table, last }
     if (version !== this.#table?.version)
       for (const warning of refreshWarnings(refreshed)) this.#context.hostOf({}, this.#action).warn(warning)
     return { fetchedRows: rowCount, isIncremental, version }
@@ -200,7 +195,7 @@ class Refresh implements Disposable {
     guard: MirrorGuard,
   ): Promise<Fetched & Described> {
     const origin = guard.admit(await originOf(snapshot))
-    const declared = await sourceDeclarations(snapshot)
+    const declared = await sourceDeclarations(snapshot, this.#copy.signal)
     const { position, keys } = await sourceState(snapshot)
     const condition = last && keys.length > 0 ? writtenBetween(last, position) : undefined
     const fetched =

@@ -1,8 +1,16 @@
 import { z } from 'zod'
+import { COLLATION_ORDERS } from '../../duckdb/collation-key.ts'
 import type { Metadata } from './actions.ts'
 
-/** The table property in which a mirror with `sourceTypes: true` keeps its `SourceTypes`, as JSON. Users cannot set it. */
+/** The table property in which a mirror keeps its `SourceTypes`, as JSON. Users cannot set it. */
 export const SOURCE_TYPES = 'shoal.mirror.sourceTypes'
+
+const collation = z.object({
+  /** A language tag, such as `en-US`. */
+  locale: z.string(),
+  /** Absent if Shoal cannot sort as the source does. */
+  order: z.enum(COLLATION_ORDERS).optional().catch(undefined),
+})
 
 const sourceColumn = z.object({
   name: z.string(),
@@ -18,6 +26,8 @@ const sourceColumn = z.object({
   sql: z.string(),
   /** If the values or items are of an enum: its name without the schema, and its labels in their order. */
   enum: z.object({ schema: z.string(), name: z.string(), labels: z.array(z.string()) }).optional(),
+  /** Of a text that does not sort by its bytes. */
+  collation: collation.optional(),
 })
 
 const sourceTypes = z.object({
@@ -25,7 +35,12 @@ const sourceTypes = z.object({
   columns: z.array(sourceColumn),
   /** Empty if the source has none, or if the mirror lacks one of its columns. */
   primaryKey: z.array(z.string()),
+  /** That of the database, unless it sorts by bytes. */
+  defaultCollation: collation.optional(),
 })
+
+/** How a source sorts text by a language. */
+export type Collation = z.infer<typeof collation>
 
 /** The type that a column of a mirror has in its source. */
 export type SourceColumn = z.infer<typeof sourceColumn>

@@ -13,7 +13,7 @@ describe.runIf(testsPostgres)('a mirror of plain numerics', () => {
       create table sales (id int primary key, price numeric, items numeric, wide numeric(50, 3), hundreds numeric(5, -2), prices numeric[]);
       insert into sales values (1, 19.99, 12, 1.5, 1200, '{1.5,20}'), (2, 250, 2, 7, -100, '{}'), (3, 9876543210987654.33, 1, null, 0, null)`)
     await server.peer.mesh.mirrorPostgres(url, 'sales', { into: 'sales', sourceTypes: true })
-    await server.peer.mesh.mirrorPostgres(url, 'sales', { into: 'untyped' })
+    await server.peer.mesh.mirrorPostgres(url, 'sales', { into: 'untyped', sourceTypes: false })
   }, 120_000)
 
   async function expectSourceAnswer(sql: string, table = 'sales') {

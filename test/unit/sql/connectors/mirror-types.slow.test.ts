@@ -14,7 +14,7 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
   const run = (sql: string) => postgres().client.query(sql)
   const mirror = (
     mesh: ShoalContext,
-    options: Partial<PostgresMirrorOptions> = { sourceTypes: true },
+    options: Partial<PostgresMirrorOptions> = {},
     source: PostgresSource = 'orders',
   ) => mesh.mirrorPostgres(postgres().url, source, { into: 'orders', ...options })
   const recordOf = async (mesh: ShoalContext, version?: number) =>
@@ -133,11 +133,10 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
     }
   })
 
-  test('a mirror takes the option without a copy, keeps it while it is omitted, and loses it by false', async () => {
+  test('a mirror without a record gets one without a copy, and loses it by false', async () => {
     const mesh = localMesh()
     const unchanged = { fetchedRows: 0, isIncremental: true }
-    await mirror(mesh, {})
-    expect(mesh.warnings.splice(0)).toHaveLength(1)
+    await mirror(mesh, { sourceTypes: false })
     const stored = await mesh.sql('from orders order by id').collect()
     expect(await mirror(mesh)).toEqual({ ...unchanged, version: 1 })
     expect(await mesh.sql('from orders order by id').collect()).toEqual(stored)
@@ -149,8 +148,7 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
 
     expect(await mirror(mesh, { sourceTypes: false })).toEqual({ ...unchanged, version: 3 })
     expect(await recordOf(mesh)).toBeUndefined()
-    expect(mesh.warnings.splice(0)).toEqual([expect.stringContaining(`'status' (stage)`)])
-    expect(await mirror(mesh, {})).toEqual({ ...unchanged, version: 3 })
+    expect(await mirror(mesh, { sourceTypes: true })).toEqual({ ...unchanged, version: 4 })
     await expect(mirror(mesh, JSON.parse('{"sourceTypes":"no"}'))).rejects.toThrow(
       'sourceTypes is true or false',
     )
@@ -182,7 +180,7 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
 
   test.runIf(hasDeltalake)('deltalake reads the table across changes of the record', async () => {
     const mesh = createLocal({ onWarning: () => {} })
-    await mirror(mesh, {})
+    await mirror(mesh, { sourceTypes: false })
     await mirror(mesh)
     await run(`alter type status rename to stage; insert into orders values (3, 'c', 'new')`)
     expect(await mirror(mesh)).toMatchObject({ isIncremental: true, version: 2 })

@@ -32,7 +32,7 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
       create table refunds (like orders including all); insert into refunds values (7, 'c')`)
   })
 
-  test('it names the columns that compare as text, for a new table and after a change of the columns', async () => {
+  test('it names the columns that the option types turns into text, for a new table and after a change of the columns', async () => {
     const { refresh } = useMirror()
     await run(`create type status as enum ('new');
       alter table orders add code char(4), add states status[], add tags varchar(9)[], add price numeric, add raw jsonb`)
@@ -40,11 +40,7 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
     const priceWarning = expect.stringContaining(
       `the option types stores 'price' (numeric) of /tables/copy as text`,
     )
-    expect(await refresh('orders', options)).toEqual([
-      `/tables/copy stores 'code' (character(4)), 'states' (status[]), 'raw' (jsonb) as text, so shoal_pg compares and sorts ` +
-        'the values differently from the source: pass sourceTypes: true to mirrorPostgres()',
-      priceWarning,
-    ])
+    expect(await refresh('orders', options)).toEqual([priceWarning])
     for (const sql of [
       'select',
       'update orders set note = null',
@@ -56,41 +52,16 @@ describe.runIf(testsPostgres)('the warnings of mirrorPostgres', () => {
     }
     // The stored type stays VARCHAR.
     await run('alter table orders alter note type uuid using null')
-    expect(await refresh('orders', options)).toEqual([expect.stringContaining(`'note' (uuid)`), priceWarning])
-    expect(await refresh('orders', { ...options, sourceTypes: true })).toEqual([priceWarning])
+    expect(await refresh('orders', options)).toEqual([priceWarning])
   })
-
-  test.each(['POSIX', 'ucs_basic', 'en-x-icu'])(
-    'a column with the collation %s is mirrored',
-    async collation => {
-      await run(`alter table orders alter note type text collate "${collation}"`)
-      expect(await useMirror().refresh()).toEqual(
-        collation === 'en-x-icu'
-          ? [expect.stringContaining(`sorts 'note' by the collation of a language`)]
-          : [],
-      )
-    },
-  )
 
   test('a view, which is copied each time, warns once', async () => {
     const { refresh } = useMirror()
-    await run(`create view waits as select interval '1 day' as wait`)
-    expect(await refresh('waits')).toEqual([expect.stringContaining(`'wait' (interval)`)])
-    expect(await refresh('waits')).toEqual([])
+    await run(`create view prices as select 1.5 as price`)
+    const options = { types: { price: 'VARCHAR' } }
+    expect(await refresh('prices', options)).toEqual([expect.stringContaining(`'price' (numeric)`)])
+    expect(await refresh('prices', options)).toEqual([])
   })
-
-  test.for([false, true])(
-    'it names the columns that sort by a language, with sourceTypes: %s',
-    async sourceTypes => {
-      const { refresh } = useMirror()
-      await run(`alter table orders add name text collate "en-x-icu", add code text collate "POSIX"`)
-      expect(await refresh('orders', { sourceTypes })).toEqual([
-        expect.stringContaining(`sorts 'name' by the collation of a language, and Shoal by bytes`),
-      ])
-      await run(`update orders set name = 'Z'`)
-      expect(await refresh('orders', { sourceTypes })).toEqual([])
-    },
-  )
 
   test('it warns if row security leaves a new mirror empty', async () => {
     const { mesh, refresh } = useMirror()

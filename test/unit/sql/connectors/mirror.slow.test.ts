@@ -29,8 +29,6 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     { url = postgres().url, ...options }: Options = {},
   ) {
     const result = await mesh.mirrorPostgres(url, 'orders', { into: 'orders', ...options })
-    // The enum is compared as text.
-    if (mesh.warnings[0]?.includes('pass sourceTypes')) mesh.warnings.shift()
     const client = url === postgres().url ? postgres().client : await session(url)
     const text = `select ${options.columns?.join() ?? '*'} from orders`
     const { rows } = await client.query({ text, types: { getTypeParser: () => String } })
@@ -67,6 +65,7 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
         { key: 'delta.autoOptimize.autoCompact', value: 'true' },
         { key: 'delta.enableDeletionVectors', value: 'true' },
         { key: 'shoal.mirror', value: 'postgres' },
+        { key: 'shoal.mirror.sourceTypes', value: expect.stringContaining('"primaryKey":["id"]') },
       ])
       expect(await mesh.fs.ls('/.sessions').catch(() => [])).not.toContainEqual(
         expect.objectContaining({ type: 'file' }),
