@@ -24,7 +24,7 @@ import { Session } from './session/session.ts'
 import { ClientSocket } from './wire/client-socket.ts'
 import { backendKeyData } from './wire/server-messages.ts'
 
-export interface ListenerOptions extends SqlParts {
+export interface ListenerOptions extends SqlParts, Pick<BackendParts, 'revisions'> {
   readers: ReaderDirectory
   /** For the temporary files of cursors. */
   directory: string

@@ -74,6 +74,8 @@ export interface QueryRequest {
   copy: CopyOptions | undefined
   /** Those that a REPEATABLE READ transaction or a cursor has read so far. */
   versions: TableVersions | undefined
+  /** The log time as of which a REPEATABLE READ transaction reads the other tables. */
+  snapshotMs?: number | undefined
 }
 
 /** A stored table or view, as the catalog shows it. */

@@ -9,6 +9,8 @@ import { SharedRun, type StartRun, type WholeResult } from './shared-run.ts'
 /** An estimate for the key and the objects of an entry. */
 const ENTRY_BYTES = 1_024
 
+type Revisions = Pick<Peer['revisions'], 'of' | 'catchUp'>
+
 export interface CacheRequest {
   /** Covers all that decides the answer, except for the query's inputs. */
   key: string
@@ -23,7 +25,7 @@ export interface CacheRequest {
 export class ResultCache {
   /** Requests that got the result of another, and requests that ran. */
   readonly counts = { hit: 0, miss: 0 }
-  readonly #revisions: Peer['revisions']
+  readonly #revisions: Revisions
   readonly #results = new LRUCache<string, WholeResult>({
     maxSize: SQL_API.cacheBytes,
     sizeCalculation: sizeOf,
@@ -31,7 +33,7 @@ export class ResultCache {
   /** The latest unfinished run of each key. */
   readonly #runs = new Map<string, SharedRun>()
 
-  constructor(revisions: Peer['revisions']) {
+  constructor(revisions: Revisions) {
     this.#revisions = revisions
   }
 

@@ -30,6 +30,7 @@ export async function preparePostgres(
       tls,
       directory: data,
       readers: peer.readers,
+      revisions: peer.revisions,
       meshKey: () => peer.meshKey(),
       addresses: () => peer.listening(),
       log: log.child({ part: 'postgres' }),

@@ -100,6 +100,11 @@ export class Namespace extends NamespaceView implements SubMachine<NamespaceComm
     this.#sessions = new SessionTable(all)
   }
 
+  /** Log time of the newest entry. All that is written later has at least this `modifiedMs`. */
+  get timeMs(): number {
+    return this.#timeMs
+  }
+
   apply(command: NamespaceCommand, { timeMs, index, term }: ApplyContext): NamespaceResult {
     invariant(timeMs >= this.#timeMs, 'log time does not go back')
     this.#advanceTime(timeMs, term)

@@ -46,6 +46,10 @@ export class MeshStore implements FileStore {
       }))
   }
 
+  async modifiedMsOf(directory: string, { signal }: AbortOptions = {}): Promise<number | undefined> {
+    return (await unlessMissing(this.#files.stat(directory, { signal })))?.modifiedMs
+  }
+
   async read(path: string, { signal }: AbortOptions = {}): Promise<Uint8Array | undefined> {
     return await unlessMissing(collect(this.#files.get(path, { signal }), FILE_BYTES_MAX))
   }

@@ -5,6 +5,8 @@ import type { MeshLog } from '../log/mesh-log.ts'
 export interface DirectoryRevisions {
   /** Changes with everything below the directory, and never returns to an earlier value. Undefined if it is missing. */
   of(path: string): string | undefined
+  /** The log time of the copy's latest change, on the clock of `modifiedMs`. */
+  timeMs(): number
   /** Waits until the copy has all acknowledged changes. @throws NO_QUORUM */
   catchUp(signal: AbortSignal): Promise<void>
 }
@@ -15,6 +17,7 @@ export function directoryRevisions(meshLog: MeshLog): DirectoryRevisions {
       const { namespace } = meshLog.state
       return namespace.exists(path) ? namespace.revisionOf(path, undefined, randomUUID).id : undefined
     },
+    timeMs: () => meshLog.state.namespace.timeMs,
     catchUp: signal => meshLog.readBarrier({ signal }),
   }
 }

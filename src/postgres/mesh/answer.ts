@@ -55,7 +55,7 @@ async function* answerQuery(
 ): AsyncGenerator<Buffer, void> {
   if (request.binding !== undefined) scope.note(request.query.sql)
   const versions = request.versions && new Map(request.versions)
-  if (versions !== undefined) fixVersions(await scope.attach(), versions)
+  if (versions !== undefined) fixVersions(await scope.attach(), versions, request.snapshotMs)
   const started = await query.start()
   const head: QueryHead = { ...started.description, versions: versions && [...versions] }
   yield jsonMessage(ANSWER.head, head)

@@ -1,4 +1,5 @@
 import { moduleBeside, raceAbort } from '../../base/index.ts'
+import type { Peer } from '../../node/index.ts'
 import type { Reader } from '../../node/readers.ts'
 import { startCachedQuery, type Requester, type SqlParts } from '../../queries/start-query.ts'
 import type { AnalyzerQueue } from '../analyzer/analyzer-queue.ts'
@@ -18,6 +19,7 @@ const PARSED_HERE_CHARS = 8_192
 const FINISH_MS = 200
 
 export interface BackendParts extends SqlParts {
+  revisions: Peer['revisions']
   analyzer: AnalyzerQueue
   catalogs: CatalogPool
   spoolSpace: SpoolSpace
@@ -36,6 +38,13 @@ export class Backends {
 
   get isOfReader(): boolean {
     return this.#reader !== undefined
+  }
+
+  /** A log time that follows all acknowledged commits. @throws NO_QUORUM */
+  async logTimeMs(signal: AbortSignal): Promise<number> {
+    const { revisions } = this.#parts
+    await revisions.catchUp(signal)
+    return revisions.timeMs()
   }
 
   async parse(text: string, dialect: Dialect, signal: AbortSignal): Promise<Statement[]> {

@@ -36,7 +36,7 @@ export class Executor {
   /** Also infers its parameters. @returns undefined if it sends no DataRow */
   async describeStatement(prepared: Prepared): Promise<Field[] | undefined> {
     const { statement } = prepared
-    const { state, objects } = this.#parts
+    const { objects } = this.#parts
     this.check(statement)
     if (statement.kind === 'fetch')
       return statement.tag === 'MOVE'
@@ -44,7 +44,7 @@ export class Executor {
         : await this.describeStatement(objects.cursor(statement.name).prepared)
     if (statement.kind === 'local') remember(prepared, describeLocal(statement.items))
     if ('query' in statement && prepared.fields === undefined)
-      await this.#describeQuery(statement.query, prepared, state.onQuery())
+      await this.#describeQuery(statement.query, prepared, await this.#onQuery())
     return statement.kind === 'query' || statement.kind === 'local' ? prepared.fields : undefined
   }
 
@@ -152,7 +152,7 @@ export class Executor {
       isHeld,
       timeZone,
       serial: state.serial,
-      versions: state.onQuery() ?? new TransactionVersions(),
+      versions: (await this.#onQuery()) ?? new TransactionVersions(),
     }
     objects.addPortal(name, cursor)
     await this.#closingOnError(cursor, async () => {
@@ -212,16 +212,24 @@ export class Executor {
     if (portal.rows !== undefined) return portal.rows
     const { prepared, binding } = portal
     const { statement } = prepared
-    const { state, backends } = this.#parts
+    const { backends } = this.#parts
     if (statement.kind === 'local')
       return (portal.rows = backends.streamOf(localRow(statement.items, binding, this.#parts)))
     if (!('query' in statement)) throw failure('unknownCursor', 'this portal has no rows')
     const copy = statement.kind === 'copy' ? statement.options : undefined
-    const versions = portal.versions ?? state.onQuery()
+    const versions = portal.versions ?? (await this.#onQuery())
     const request = { query: statement.query, binding, copy, ...this.#context(prepared, versions, portal) }
     portal.rows = await backends.start(request, this.#signal)
     remember(prepared, await portal.rows.head<QueryHead>(this.#signal), versions)
     return portal.rows
+  }
+
+  /** The first query of a REPEATABLE READ transaction takes its snapshot. */
+  async #onQuery(): Promise<TransactionVersions | undefined> {
+    const { state, backends } = this.#parts
+    const versions = state.onQuery()
+    if (versions !== undefined) versions.snapshotMs ??= await backends.logTimeMs(this.#signal)
+    return versions
   }
 
   #context(
@@ -235,6 +243,7 @@ export class Executor {
       timeZone: portal?.isHeld ? portal.timeZone : state.setting('TimeZone'),
       inputZones: { literals: prepared.timeZone, values: (portal ?? prepared).timeZone },
       versions: versions?.forQuery(performance.now(), backends.isOfReader),
+      snapshotMs: versions?.snapshotMs,
     }
   }
 

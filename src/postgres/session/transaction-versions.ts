@@ -4,6 +4,8 @@ import type { TableVersions } from '../request.ts'
 
 /** The versions that the queries of a REPEATABLE READ transaction have read, or those of one cursor in READ COMMITTED. */
 export class TransactionVersions {
+  /** The log time of the first query. A cursor needs none, since it has only one. */
+  snapshotMs: number | undefined
   #versions: TableVersions = []
   #firstQueryMs: number | undefined
 

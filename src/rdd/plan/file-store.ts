@@ -34,6 +34,8 @@ export interface FileStore {
   watch(directory: string, since: Revision | undefined, options?: AbortOptions): Promise<Revision>
   /** A linearizable read of an id that changes with every file below a directory. Undefined if there is none. */
   revisionOf?(directory: string, options?: AbortOptions): Promise<string | undefined>
+  /** When an entry was last added to a directory or removed from it. Undefined if there is none. */
+  modifiedMsOf?(directory: string, options?: AbortOptions): Promise<number | undefined>
   /** Whether the program that got this path from `newResultPath` has died or is cut off. Waits until that is known. */
   hasSessionEnded?(path: string, options?: AbortOptions): Promise<boolean>
   /** The checkpoints whose submitted run has failed. */

@@ -13,6 +13,8 @@ export interface ConnectionState extends WriteState {
   user: SqlUser
   /** Set in a REPEATABLE READ transaction. Otherwise queries read the latest versions. */
   fixedVersions: FixedVersions | undefined
+  /** The log time of that transaction's first query. Later commits are hidden from it. */
+  fixedAtMs?: number | undefined
   /** Set if results may be cached, because the cache must know which changes invalidate them. */
   inputListener: InputListener | undefined
   /** The Delta tables that each stored result was computed from, by the result's path. */

@@ -110,7 +110,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
     named.known?.snapshot ??
     (mustBeTable || mayBeTable ? await tableOrFiles(resolver, paths, choice, resolve) : await resolve())
   if (!Array.isArray(found)) {
-    const snapshot = isLatest ? await fixedSnapshot(resolver, connection.fixedVersions, found, lookup) : found
+    const snapshot = isLatest ? await fixedSnapshot(resolver, connection, found, lookup) : found
     if (named.sourceOf !== undefined) return await named.sourceOf(snapshot)
     if (isLatest) adviseCompaction(connection.advisedCompaction, found, lookup.warn)
     const checked = named.known && signal && { revision: named.known.revision, signal }

@@ -59,7 +59,9 @@ export function useListener({ peers = 1, cachesResults = false, ...options }: Se
     const http = { ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal }
     server.uncachedUrl = stack.use(await startHttpServer({ ...http, results: undefined })).url
     server.httpUrl = stack.use(await startHttpServer(http)).url
-    server.port = await stack.use(new PostgresListener({ ...parts, directory })).listen(at)
+    server.port = await stack
+      .use(new PostgresListener({ ...parts, directory, revisions: peer.revisions }))
+      .listen(at)
   })
   afterAll(() => stack.disposeAsync())
   return server

@@ -37,6 +37,24 @@ describe.for(DATABASES)('REPEATABLE READ in %s', database => {
     expect(await values('fetch all held')).toEqual(['1'])
   })
 
+  test('reads all tables as of its first query', async () => {
+    await execute(`create or replace table heads as select 1 as id; create or replace table lines as select 1 as id;
+      create or replace table '/lake/notes' as select 1 as id; create or replace view notes as from '/lake/notes';
+      drop table if exists newer`)
+    const { values, sqlstate } = await connectTo(server.url(), database)
+    const counts = 'select (select count(*) from lines), (select count(*) from notes)'
+    await values(BEGIN)
+    await execute('insert into lines values (2)')
+    expect(await values('select count(*) from heads')).toEqual(['1'])
+    await execute(`insert into heads values (2); insert into lines values (3); delete from lines where id < 3;
+      insert into '/lake/notes' values (2); create table newer as select 1 as id`)
+    expect(await (await connectTo(server.url(), database)).values(counts)).toEqual(['1', '2'])
+    expect(await values(counts)).toEqual(['2', '1'])
+    expect(await sqlstate('select id from newer')).toBe('40001')
+    await values('rollback and chain')
+    expect(await values(counts)).toEqual(['1', '2'])
+  })
+
   test('fixes the versions of a cached result, and caches by versions', async () => {
     await execute('create or replace table counted as select 1 as n')
     const first = await connectTo(server.url(), database)

@@ -53,8 +53,10 @@ export function watchInputs(context: SqlContext, listener: InputListener): void 
 }
 
 /** Makes a context's queries read these versions, by directory. They add those of the other tables and views that they read. */
-export function fixVersions(context: SqlContext, versions: FixedVersions): void {
-  environmentOf(context).connection.fixedVersions = versions
+export function fixVersions(context: SqlContext, versions: FixedVersions, atMs?: number): void {
+  const { connection } = environmentOf(context)
+  connection.fixedVersions = versions
+  connection.fixedAtMs = atMs
 }
 
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {
