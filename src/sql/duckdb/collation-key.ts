@@ -6,6 +6,8 @@ import { literal } from './sql-text.ts'
  */
 export const COLLATION_ORDERS = ['icu', 'glibc', 'glibc-spaces'] as const
 
+const LAST_CODE_POINT = 0x10ffff
+
 export type CollationOrder = (typeof COLLATION_ORDERS)[number]
 
 /**
@@ -17,6 +19,6 @@ export function collationKey(text: string, locale: string, order: CollationOrder
   if (order === 'icu') return `(icu_sort_key(${text}, ${literal(locale)}) || chr(0) || ${text})`
   const letters = String.raw`\pL\pM\pN\p{Sc}${order === 'glibc' ? '' : ' '}`
   const words = `icu_sort_key(regexp_replace(${text}, '[^${letters}]+', '', 'g'), ${literal(locale)})`
-  const punctuation = `regexp_replace(${text}, '[${letters}]', chr(${0x10ffff}), 'g')`
+  const punctuation = `regexp_replace(${text}, '[${letters}]', chr(${LAST_CODE_POINT}), 'g')`
   return `(${words} || chr(0) || ${punctuation} || chr(0) || ${text})`
 }

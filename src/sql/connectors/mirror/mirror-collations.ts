@@ -14,13 +14,10 @@ import type { SourceSnapshot } from '../source-snapshot.ts'
 
 /** Orders differ in case, punctuation, digits, accented letters, pairs of letters, and scripts. */
 const SAMPLE = [
-  '',
-  ...'a A b B z Z ab aB Ab a-b a_b a.b a,b a-c a/a a+d a$ -b _c 1 2 10 1-1 11 aa cha cz da i I j ll lz v w y'.split(
-    ' ',
-  ),
-  ...['a b', 'a c', ' c', "a'c", 'a@a'],
-  ...'ä Ä äb äz ad af å á ç é É éa ez ł ñ nz ö oz š sz ß sr st ü uz α Ω б Я 中 文'.split(' '),
-]
+  "|a|A|b|B|z|Z|ab|aB|Ab|a-b|a_b|a.b|a,b|a-c|a/a|a+d|a$|-b|_c|a b|a c| c|a'c|a@a",
+  '1|2|10|1-1|11|aa|cha|cz|da|i|I|j|ll|lz|v|w|y',
+  'ä|Ä|äb|äz|ad|af|å|á|ç|é|É|éa|ez|ł|ñ|nz|ö|oz|š|sz|ß|sr|st|ü|uz|α|Ω|б|Я|中|文',
+].flatMap(texts => texts.split('|'))
 
 const probe = z.object({
   name: z.string(),
