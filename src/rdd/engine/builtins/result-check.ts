@@ -158,6 +158,7 @@ export class ResultCheck {
       const text = writtenText(row[name]) ?? row[name]
       if (typeof text !== 'string') continue
       if (text.includes('\0')) return faultOf(name, 'names a partition, which cannot have a NUL character')
+      if (text === '') return faultOf(name, 'names a partition, which cannot be an empty text: return null')
       folderName(name, text)
     }
     const quoted = unquoted.find(name => QUOTED_KINDS.has(scalarKind(row[name])))

@@ -57,9 +57,9 @@ export function folderName(column: string, value: string | null): string {
   )
 }
 
-/** A value of a partition column as Spark writes it, in UTC. An empty string is null. @throws TypeError for other than plain values */
+/** A value of a partition column as Spark writes it, in UTC. @throws TypeError for other than plain values */
 export function folderValue(value: unknown, column: string): string | null {
-  if (value === null || value === undefined || value === '') return null
+  if (value === null || value === undefined) return null
   if (typeof value === 'string') return value
   if (typeof value === 'number') return numberText(value)
   if (typeof value === 'bigint' || typeof value === 'boolean') return String(value)

@@ -10,12 +10,8 @@ import { castFailure } from './checked-cast.ts'
 
 /** The values of partition columns, which a log holds as text. */
 
-/**
- * SQL that serializes a partition value.
- * @param warn Gives SQL that raises a warning for a row, and is true.
- * @throws SQL_INVALID for an unsupported type
- */
-export function partitionText(value: string, field: Field, warn: (text: string) => string): string {
+/** SQL that serializes a partition value. @throws SQL_INVALID for an unsupported type */
+export function partitionText(value: string, field: Field): string {
   switch (scalarOf(field.type)?.kind) {
     case 'boolean':
     case 'integer':
@@ -26,7 +22,7 @@ export function partitionText(value: string, field: Field, warn: (text: string) 
       return String.raw`regexp_replace(${value}::VARCHAR, '^(-?)\.', '\10.')`
     case 'text':
     case 'json':
-      return checkedText(value, field, warn)
+      return checkedText(value, field)
     case 'date':
       return timeText(value, '%Y-%m-%d', field)
     case 'timestamp':
@@ -51,15 +47,12 @@ function timeText(time: string, format: string, { name, type }: Field): string {
   return `CASE WHEN year(${time}) NOT BETWEEN 1 AND 9999 THEN ${failure} ELSE strftime(${time}, '${format}') END`
 }
 
-function checkedText(value: string, { name, nullable }: Field, warn: (text: string) => string): string {
+function checkedText(value: string, { name, nullable }: Field): string {
   const failure = (reason: string): string => `error(${literal(`partition column "${name}" ${reason}`)})`
-  // The protocol reads an empty text as NULL.
-  const warning =
-    `partition column "${name}" got an empty text, which Delta Lake stores as NULL, so it no longer equals '': ` +
-    `write nullif(${identifier(name)}, '') to say so, or another text in its place`
-  const empty = nullable
-    ? `CASE WHEN ${warn(warning)} THEN NULL END`
-    : failure('is NOT NULL, and an empty text would be stored as NULL')
+  const asNull = `, or NULL with nullif(${identifier(name)}, '') in SQL or nullValues: [''] in csv()`
+  const empty = failure(
+    `has an empty text, which Delta Lake would store as NULL: write another text${nullable ? asNull : ''}`,
+  )
   return (
     `CASE WHEN strlen(${value}) = 0 THEN ${empty} ` +
     `WHEN contains(${value}, chr(0)) THEN ${failure('has a value with a NUL character')} ELSE ${value} END`

@@ -161,7 +161,7 @@ export function tableFiles(
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
   const localized = new Set<string>()
-  const { warnings, widenings, options, warn } = castMessages(table, match)
+  const { warnings, widenings, options } = castMessages(table, match)
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
@@ -183,7 +183,7 @@ export function tableFiles(
   })
   const items = [
     ...stored.map(({ name }) => identifier(name)),
-    ...partitionFields.map(field => partitionText(`__fitted.${identifier(field.name)}`, field, warn)),
+    ...partitionFields.map(field => partitionText(`__fitted.${identifier(field.name)}`, field)),
   ]
   const given = columns.map((_, at) => `__c${at}`).join(', ')
   return {
@@ -225,7 +225,7 @@ function refusesNulls(type: DeltaType): boolean {
 function castMessages(
   table: string,
   match: ColumnMatch,
-): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions; warn: (text: string) => string } {
+): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions } {
   const warnings: string[] = []
   const widenings = new Map<string, NewType>()
   const warn = (text: string): string => raiseWarning(warnings.push(text) - 1)
@@ -239,7 +239,7 @@ function castMessages(
       return advice
     },
   }
-  return { warnings, widenings, options, warn }
+  return { warnings, widenings, options }
 }
 
 /** Whether the `Date` values of a query outside UTC go to a column of wall-clock times. */

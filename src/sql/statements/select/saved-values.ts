@@ -177,8 +177,7 @@ function folderText(value: string, { type }: TypedColumn): string {
     case 'bytes':
     case 'nested':
     case 'plain':
-      // As in Spark, an empty string is null.
-      return `nullif(${value}::VARCHAR, '')`
+      return `${value}::VARCHAR`
   }
 }
 

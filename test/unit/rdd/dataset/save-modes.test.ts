@@ -77,7 +77,7 @@ describe('mode', () => {
 })
 
 describe('partitionBy', () => {
-  const KEYS = ['a', 'a/b', 'x=1 %41', '..', 'ü:{*}', 'NULL', '__HIVE_DEFAULT_PARTITION__', null]
+  const KEYS = ['a', 'a/b', 'x=1 %41', '..', 'ü:{*}', 'NULL', '__HIVE_DEFAULT_PARTITION__', '', null]
   const ROWS = KEYS.flatMap((key, at) =>
     [0, 1].map(more => ({ id: String(2 * at + more), key, text: `t${at}` })),
   )
@@ -130,11 +130,7 @@ describe('partitionBy', () => {
       .sql('from rows order by n desc', { tables: { rows } })
       .saveAsCsv('/sql', { partitionBy: ['at', 'tag'], escapeFormulas: true })
     const file = 'at=2025-01-31 08%3A00%3A00/tag=a%2Fb%3Ac d/part-00000.csv'
-    const names = [
-      '_SUCCESS',
-      'at=2025-01-31 08%3A00%3A00/tag=__HIVE_DEFAULT_PARTITION__/part-00000.csv',
-      file,
-    ]
+    const names = ['_SUCCESS', 'at=2025-01-31 08%3A00%3A00/tag=/part-00000.csv', file]
     expect([namesIn(local, '/csv'), namesIn(local, '/sql')]).toEqual([names, names])
     expect([textOf(local, `/csv/${file}`), textOf(local, `/sql/${file}`)]).toEqual(['n\n1\n3\n', 'n\n3\n1\n'])
   })

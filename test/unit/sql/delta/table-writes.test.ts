@@ -90,8 +90,7 @@ describe('saveAsTable', () => {
 
   test('overwritePartitions replaces only the partitions that get rows', async () => {
     await save(`(1, 'a'), (2, 'b'), (3, null)`, 'overwritePartitions', ['p'])
-    await save(`(4, 'a'), (5, ''), (6, 'c')`, 'overwritePartitions')
-    expect(warnings.splice(0)).toEqual([expect.stringContaining('got an empty text')])
+    await save(`(4, 'a'), (5, null), (6, 'c')`, 'overwritePartitions')
     await mesh.sql('select 1 id where false').saveAsTable('t', { mode: 'overwritePartitions' })
     expect(await ids()).toEqual([2, 4, 5, 6])
     await expect(save(`(7, 'a')`, 'append', ['id'])).rejects.toThrow('is partitioned by p, this write by id')
