@@ -1,31 +1,49 @@
+import { isAbsolute, resolve } from 'node:path'
 import { isMainThread } from 'node:worker_threads'
 import { orUndefined } from '../../../base/fallbacks.ts'
-import { setBounded } from '../../../base/maps.ts'
+import { ShoalError } from '../../../base/index.ts'
+import { PATH_READERS, PATH_WRITERS, redirectPaths } from '../../../base/process/redirect-paths.ts'
 import type { WorkerEnvironment } from './worker-protocol.ts'
 
 /** The variables, time zone and working directory of this worker. A thread shares the last two with its peer. */
 
 let home = workingDirectory()
-const unavailable: string[] = []
-/** The sessions of the programs that were warned. Above the limit, the oldest is forgotten and may be warned again. */
-const warned = new Map<string, true>()
-const WARNED_MAX = 1_000
+/** Set in a thread whose program has another time zone than the peer. */
+let zones: { wanted: string; own: string } | undefined
 
-export function enterEnvironment({ variables, cwd }: WorkerEnvironment): void {
+export function enterEnvironment({ variables, absent = [], cwd }: WorkerEnvironment): void {
   Object.assign(process.env, variables)
+  for (const name of absent) delete process.env[name]
   home = cwd ?? home
   restoreWorkingDirectory()
   if (isMainThread) return
-  if ('TZ' in variables) unavailable.push("the program's time zone")
-  if (cwd !== undefined) unavailable.push('the relative paths of runtimeEnv.files')
+  const { TZ: wanted } = variables
+  if (wanted !== undefined && canonicalZone(wanted) !== canonicalZone())
+    zones = { wanted, own: canonicalZone() }
+  if (cwd === undefined) return
+  // A thread cannot change its directory.
+  process.cwd = () => cwd
+  redirectPaths([...PATH_READERS, ...PATH_WRITERS], path =>
+    path === '' || isAbsolute(path) ? path : resolve(cwd, path),
+  )
 }
 
-/** Warns each program once, in the running task's output, of settings that this worker could not apply. */
-export function warnOfEnvironment(session: string): void {
-  if (unavailable.length === 0 || warned.has(session)) return
-  setBounded(warned, session, true, WARNED_MAX)
-  for (const what of unavailable)
-    console.warn(`this peer runs tasks in threads, which cannot use ${what}; start it with --tasks processes`)
+/** @throws CLOSURE_REFUSED if the program's functions would run in another time zone than its own */
+export function checkTimeZone(): void {
+  if (zones === undefined) return
+  const reason =
+    `the program's time zone is ${zones.wanted}, but this peer runs tasks in threads, which have its zone ${zones.own}; ` +
+    `start it with --tasks processes, or pass runtimeEnv: { envVars: { TZ: '${zones.own}' } } if the zone does not matter`
+  throw new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason)
+}
+
+/** A zone has several names, such as UTC and Etc/UTC. @param timeZone By default that of this process. */
+function canonicalZone(timeZone?: string): string {
+  return (
+    orUndefined(() => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone) ??
+    timeZone ??
+    'UTC'
+  )
 }
 
 /** A task may have changed the directory. */

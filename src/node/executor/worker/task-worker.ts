@@ -11,7 +11,6 @@ import {
   failedOutcome,
   isProgramBlock,
   partitionInputs,
-  sessionOf,
   TaskRunner,
   usePackagesOf,
   type CacheKey,
@@ -21,7 +20,7 @@ import {
   type TaskPorts,
 } from '../../../rdd/worker.ts'
 import { BlockReadAhead } from './block-read-ahead.ts'
-import { enterEnvironment, restoreWorkingDirectory, warnOfEnvironment } from './environment.ts'
+import { checkTimeZone, enterEnvironment, restoreWorkingDirectory } from './environment.ts'
 import { readCacheFile } from './cache-files.ts'
 import { CallFile } from './call-file.ts'
 import { readBuckets } from './bucket-reader.ts'
@@ -317,7 +316,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     const isSampled = maySample && plan.closures.length > 0
     sampler.beginTask(isSampled ? `${jobId} ${input.id.stage}` : undefined)
     taskConsole.begin()
-    if (plan.closures.length > 0) warnOfEnvironment(sessionOf(jobId))
+    if (plan.closures.length > 0) checkTimeZone()
     const outcome = await compute(jobId, plan, input)
     const inFlight = callFile.take()
     const samples = await sampler.take()

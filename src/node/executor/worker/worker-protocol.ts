@@ -105,6 +105,8 @@ export interface WorkerEnvironment {
   /** Equal for tasks that may share a worker. */
   key: string
   variables: Record<string, string>
+  /** The peer's variables that tasks must not find. */
+  absent?: readonly string[]
   /** The worker is retired when this session ends. */
   program: string | undefined
   /** Where the program's packages and files are unpacked. */

@@ -73,20 +73,6 @@ describe('tasks in threads', () => {
     ])
   })
 
-  test('warn each program once that they cannot use its time zone', async () => {
-    const plan = await threeNumbers()
-    const lines: PrintedLine[] = []
-    const pool = poolOf({ onPrinted: (_task, printed) => lines.push(...printed) })
-    const environment = { key: 'tokyo', variables: { TZ: 'Asia/Tokyo' } }
-    const printed: PrintedLine[][] = []
-    for (const jobId of ['a/1', 'b/1', 'a/2']) {
-      await pool.run({ jobId, input: inputOf(0), environment }, plan)
-      printed.push(lines.splice(0))
-    }
-    const warning = { level: 'warn', text: expect.stringContaining("the program's time zone") }
-    expect(printed).toEqual([[warning], [warning], []])
-  })
-
   test('move from a blocked thread to an idle one', async () => {
     await using folder = await tempFolder('batches')
     const { path } = folder
