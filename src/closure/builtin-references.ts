@@ -3,7 +3,8 @@ import vm from 'node:vm'
 import { hasCode } from '../base/index.ts'
 import { mainGlobal } from '../base/process/realm.ts'
 import type { Value } from './closure-graph.ts'
-import { isReplacement } from './replaced-globals.ts'
+import type { VariableUse } from './syntax/free-variables.ts'
+import { isPatch, isReplacement, replacedMembers } from './replaced-globals.ts'
 import { isMock, isObject } from './value-shape.ts'
 
 /** A value that every peer has under the same name. */
@@ -26,7 +27,7 @@ interface GlobalIndex {
 /** One index per global object, because each `node:vm` context has its own intrinsics. */
 const globalIndexes = new WeakMap<object, GlobalIndex>()
 let moduleIndex: Index | undefined
-/** Node's original globals, which local tasks need after the program has replaced them. */
+/** Node's original globals and their methods, which local tasks need after the program has replaced them. */
 const originals = new Map<string, object>()
 
 /** Returns the portable reference to a built-in object of Node or JavaScript; undefined for any other object. */
@@ -38,8 +39,9 @@ export function builtinReference(value: object, globals: Iterable<object>): Refe
     // Checked only on a hit, because the check calls the inspector.
     const [name = ''] = found.path
     const root = values.get(name)
-    if (isReplacement(name, root)) continue
+    if (isReplacement(name, root) || isPatch(name, value)) continue
     if (global === globalThis && root !== undefined) originals.set(name, root)
+    if (global === globalThis && typeof value === 'function') originals.set(found.path.join('.'), value)
     return found
   }
   moduleIndex ??= indexModules()
@@ -57,6 +59,8 @@ function displacedGlobal(value: object): Reference | undefined {
 
 /** Resolves a reference in this process. @throws if it does not exist here */
 export function resolveReference(reference: Reference): unknown {
+  const original = reference.kind === 'global' ? originals.get(reference.path.join('.')) : undefined
+  if (original !== undefined) return original
   let value: unknown = globalThis
   if (reference.kind === 'builtin') {
     value = process.getBuiltinModule(reference.module)
@@ -90,17 +94,40 @@ export function isSerializedByName(
   if (isMock(value)) cursor.warn(mockWarning(name))
   if (!isReplacement(name, value)) return true
   // A replacement may mention its own name.
-  if (probing.has(name)) return false
+  if (probing.has(name) || isSerializable(name, value, probe)) return false
+  cursor.warn(
+    `the program's replacement of the global ${name} cannot be copied: tasks use the peer's ${name}`,
+  )
+  return true
+}
+
+/**
+ * A substitute for a global such as `Math` whose members the program has replaced, with the members that a function uses.
+ * Undefined if there is no such member, or if the function cannot do with a copy.
+ * @param probe captures a value, or throws CLOSURE_REFUSED
+ */
+export function patchedGlobal(
+  name: string,
+  globals: object,
+  { members, whole, mutations }: VariableUse,
+  probe: (value: unknown) => unknown,
+): object | undefined {
+  const replaced = replacedMembers(globals, name, members)
+  if (replaced.length === 0 || whole || mutations.length > 0) return undefined
+  const holder: object = Reflect.get(globals, name)
+  if (!replaced.every(member => isPatch(name, Reflect.get(holder, member)))) return undefined
+  const substitute = Object.fromEntries([...members].map(member => [member, Reflect.get(holder, member)]))
+  return probing.has(name) || isSerializable(name, substitute, probe) ? substitute : undefined
+}
+
+function isSerializable(name: string, value: unknown, probe: (value: unknown) => unknown): boolean {
   probing.add(name)
   try {
     probe(value)
-    return false
+    return true
   } catch (error) {
     if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
-    cursor.warn(
-      `the program's replacement of the global ${name} cannot be copied: tasks use the peer's ${name}`,
-    )
-    return true
+    return false
   } finally {
     probing.delete(name)
   }

@@ -5,6 +5,7 @@ import { isNativeText, isObject, ownConstructor, textOf } from './value-shape.ts
 /** Tasks print through the console of their peer. The others cannot be replaced, or are the global object. */
 const NEVER_REPLACED = /^(console|globalThis|global|undefined|NaN|Infinity)$/
 const DATA_CLASSES = /^(Object|Array|Map|Set|Date|RegExp|\w+Array)$/
+const PATCHED_GLOBALS = /^(Math|Date|JSON|Number|Object|Array|String)$/
 
 type Origin = 'node' | 'package' | 'user'
 
@@ -30,13 +31,17 @@ export function isReplacement(name: string, value: unknown): boolean {
 
 /** Returns the `members` of `Math`, `Date` and the like that the program has monkey-patched. */
 export function replacedMembers(globals: object, name: string, members: ReadonlySet<string>): string[] {
-  const holder: unknown =
-    /^(Math|Date|JSON|Number|Object|Array|String)$/.test(name) && Reflect.get(globals, name)
+  const holder: unknown = PATCHED_GLOBALS.test(name) && Reflect.get(globals, name)
   if (!isObject(holder)) return []
   return [...members].filter(member => {
     const value: unknown = Object.getOwnPropertyDescriptor(holder, member)?.value
     return typeof value === 'function' && !isNativeText(textOf(value))
   })
+}
+
+/** Whether a member of `Math`, `Date` and the like is a function of the program, and so has no name on a peer. */
+export function isPatch(name: string, member: unknown): boolean {
+  return PATCHED_GLOBALS.test(name) && typeof member === 'function' && originOf(member) === 'user'
 }
 
 function originOf(fn: Function): Origin {

@@ -1,6 +1,12 @@
 import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
-import { builtinReference, isStandardGlobal, isSerializedByName, mockWarning } from '../builtin-references.ts'
+import {
+  builtinReference,
+  isStandardGlobal,
+  isSerializedByName,
+  mockWarning,
+  patchedGlobal,
+} from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
 import { holdsNearbyPath, pathWarnings } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
@@ -281,6 +287,8 @@ export class FunctionCapturer {
         return undefined
       }
       if (!isSerializedByName(name, globals, this.#graph.probe, this.#cursor)) return globals
+      const patched = patchedGlobal(name, globals, use, this.#graph.probe)
+      if (patched !== undefined) return { [name]: patched }
       for (const member of replacedMembers(globals, name, use.members))
         this.#cursor.warn(
           `the program has replaced ${name}.${member}, but tasks on peers use the original; capture the replacement`,

@@ -1,5 +1,6 @@
 // oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { capture, deserializeClosure, encodeClosure } from '../../../../src/closure/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal({ onWarning() {} })
@@ -147,18 +148,32 @@ test('accessors that use only their object stay accessors, and stateful ones are
   expect(n).toBe(0)
 })
 
-test('using a replaced Math function causes a warning', () => {
+test('a replaced Math function is copied, or causes a warning if it cannot be', async () => {
   const warnings = []
-  const { random } = Math
-  Math.random = () => 0.5
-  try {
-    createLocal({ onWarning: text => warnings.push(text) })
+  const mesh = createLocal({ onWarning: text => warnings.push(text) })
+  const { round } = Math
+  onTestFinished(() => void (Math.round = round))
+  expect(
+    await mesh
       .range(1)
-      .map(() => Math.random())
-  } finally {
-    Math.random = random
-  }
-  expect(warnings.join()).toMatch(/replaced Math\.random/)
+      .map(() => round(1.5))
+      .collect(),
+  ).toEqual([2])
+  const job = () =>
+    mesh
+      .range(1)
+      .map(() => Math.abs(Math.round(-1.26)))
+      .collect()
+  Math.round = x => round(10 * x) / 10
+  const rounded = Math.round
+  const sent = encodeClosure(capture(() => Math.abs(Math.round(-1.26))))
+  expect([await job(), warnings]).toEqual([[1.3], []])
+  Math.round = round
+  expect(deserializeClosure(sent)()).toBe(1.3)
+  const seen = new WeakSet()
+  Math.round = x => (seen.has({}) ? 0 : rounded(x))
+  await job()
+  expect(warnings.join()).toMatch(/replaced Math\.round/)
 })
 
 test('rows that lose their class cause one warning per class, unless the class is registered', async () => {
