@@ -258,6 +258,29 @@ class FunctionInspector {
     }
   }
 
+  /** The `#private` fields of an object, without accessors and methods. */
+  privateFields(object: object): [name: string, value: unknown][] {
+    try {
+      const { privateProperties = [] } = this.#properties(this.#give(object))
+      return privateProperties.flatMap(({ name, value }) => (value ? [[name, this.#take(value)]] : []))
+    } finally {
+      this.#release()
+    }
+  }
+
+  /** @param name One that `privateFields` has returned for this object. */
+  setPrivateField(object: object, name: string, value: unknown): void {
+    const key = 'shoal.closure.assignment'
+    Reflect.set(mainGlobal, key, { object, value })
+    try {
+      // Only in the mode of a console may code outside of a class name its private fields.
+      const expression = `void (globalThis['${key}'].object.${name} = globalThis['${key}'].value)`
+      this.#session.post('Runtime.evaluate', { expression, replMode: true })
+    } finally {
+      Reflect.deleteProperty(mainGlobal, key)
+    }
+  }
+
   #internalProperties(fn: Function): Runtime.InternalPropertyDescriptor[] {
     if (this.#inspections !== undefined && ++this.#inspections > ENABLED_INSPECTIONS_MAX) this.#disable()
     return this.#properties(this.#give(fn)).internalProperties ?? []
@@ -274,7 +297,9 @@ class FunctionInspector {
     return objectId(remote.result)
   }
 
-  #properties(id: string): Runtime.GetPropertiesReturnType {
+  #properties(
+    id: string,
+  ): Runtime.GetPropertiesReturnType & { privateProperties?: Runtime.InternalPropertyDescriptor[] } {
     return this.#post('Runtime.getProperties', { objectId: id, ownProperties: true })
   }
 

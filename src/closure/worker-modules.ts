@@ -35,6 +35,31 @@ export interface VariableCopy {
 /** Joins the path of a static field. tsc's exports have a dot in their names already, and are resolved first. */
 export const FIELD_SEPARATOR = '.'
 
+/** Ends the name of a copy that has all fields of a constant's instance, as a map. */
+export const ALL_FIELDS = `${FIELD_SEPARATOR}#`
+
+/** What a constant that workers make themselves must be like. */
+export interface ExpectedState {
+  url: string
+  name: string
+  /** The `stateDigest` of the program's value. */
+  digest: string
+  /** Why the job is refused if a worker has another. */
+  reason: string
+}
+
+/** A file or folder of the program that a copied function names. A worker that sees the very same one uses that. */
+export interface ProgramPath {
+  /** As the function names it: absolute, or relative to the working directory. */
+  path: string
+  /** Its absolute path in the program, under which the bundle has it. */
+  source: string
+  /** Its `fileIdentity` in the program. */
+  identity: string
+  /** Why the job is refused on other workers. Absent if the bundle has a copy. */
+  reason?: string
+}
+
 /** In plans of 0.8.0 and earlier, marks copies of a module's values, which apply on a worker that cannot load it. */
 export const STAND_INS = 'copies of '
 
@@ -50,7 +75,7 @@ export interface EverywhereStep {
   isNeeded: boolean
 }
 
-/** If a step without `isNeeded` fails, the job continues with a warning. */
+/** If a step without `isNeeded` fails, the job continues with a warning, unless a setting is lost. */
 export type ModuleStep =
   | {
       kind: 'module'
@@ -62,6 +87,8 @@ export type ModuleStep =
       isOffline?: true
       /** The names of the classes that it runs for. */
       classes?: string[]
+      /** How far it must get to make the settings that the job needs. Both count from 1. */
+      settingsEnd?: [line: number, column: number]
     }
   /** A bare import. */
   | { kind: 'package'; name: PackageReference }
@@ -78,6 +105,12 @@ export interface WorkerModules {
   classes: { id: string; url: string; name: string }[]
   /** The program has defined `Symbol.metadata`. */
   hasMetadataSymbol?: boolean
+  /** The environment variables that the top levels may read for what the job uses. */
+  variablesRead?: string[]
+  paths?: ProgramPath[]
+  states?: ExpectedState[]
+  /** Why workers would compute something else than the program. Local tasks are not affected. */
+  refusals?: string[]
 }
 
 /** A top-level variable of a module, or what an `everywhere` has made. */

@@ -8,7 +8,7 @@ import {
   patchedGlobal,
 } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
-import { holdsNearbyPath, pathWarnings } from './captured-paths.ts'
+import { holdsNearbyPath, nearbyPaths } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
@@ -27,10 +27,11 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
 import { importDependency } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
-import { mayReadFiles, relativePathWarnings } from './relative-paths.ts'
+import { mayReadFiles, relativePaths } from './relative-paths.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
 import { isMock, isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
+import type { ProgramPath } from '../worker-modules.ts'
 import type { PackageDependency } from '../package-dependency.ts'
 
 /**
@@ -70,7 +71,6 @@ export class FunctionCapturer {
   readonly packages: PackageDependency[] = []
   readonly environment: EnvironmentRead[] = []
   readonly #viteFolders = new Map<string, string>()
-  readonly #warnedPaths = new Set<string>()
   readonly #graph: CaptureGraph
   readonly #cursor: CaptureCursor
   readonly #origins: CaptureOrigins
@@ -163,7 +163,7 @@ export class FunctionCapturer {
         values.set(name, value)
         readsFiles ||= mayReadFiles(value, use)
         if (location !== undefined && this.#holdsPath(name, use, value, location.url))
-          this.#warnOfPaths(pathWarnings(fn, location))
+          this.#addPaths(nearbyPaths(fn, location, this.#graph.files ?? []))
         const access = use.assigned || use.mutations.length > 0 ? accessOf(source, name) : undefined
         const site = {
           ...user,
@@ -199,7 +199,7 @@ export class FunctionCapturer {
       })
     }
     const { files } = this.#graph
-    if (readsFiles && files !== undefined) this.#warnOfPaths(relativePathWarnings(source, values, files))
+    if (readsFiles && files !== undefined) this.#addPaths(relativePaths(source, values, files))
     this.#superclass(fn, source, captures)
     const properties = this.#graph.properties(fn, addedKeys(fn, source))
     const prototype = this.#prototypeOf(fn, source)
@@ -255,10 +255,12 @@ export class FunctionCapturer {
     )
   }
 
-  #warnOfPaths(warnings: readonly [path: string, warning: string][]): void {
-    for (const [path, warning] of warnings) {
-      if (!this.#warnedPaths.has(path)) this.#cursor.warn(warning)
-      this.#warnedPaths.add(path)
+  #addPaths(paths: readonly ProgramPath[]): void {
+    for (const each of paths) {
+      if (this.#trace.paths.some(({ path }) => path === each.path)) continue
+      this.#trace.paths.push(each)
+      // Only a worker on another machine refuses the job.
+      if (each.reason !== undefined) this.#cursor.warn(each.reason)
     }
   }
 

@@ -45,7 +45,7 @@ export interface CaptureOptions {
   globals?: object
   /** The program's runtime environment options. */
   runtimeEnv?: {
-    envVars: Readonly<Record<string, string>>
+    envVars: Readonly<Record<string, string | undefined>>
     modules: 'auto' | 'import'
     files?: readonly string[]
   }

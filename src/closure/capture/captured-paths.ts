@@ -4,10 +4,11 @@ import { types } from 'node:util'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { inspector, scriptFile, type InspectedLocation } from '../function-inspector.ts'
 import { moduleOfScript, OwnModule } from '../program/own-modules.ts'
-import { describePath, pathUsesIn, type PathUse } from '../program/path-uses.ts'
+import { describePath, pathUsesIn, programPath, type PathUse } from '../program/path-uses.ts'
 import { isObject, textOf } from '../value-shape.ts'
+import type { ProgramPath } from '../worker-modules.ts'
 
-/** A function that is copied keeps the program's `__dirname`, and every path built from it. No file travels with it. */
+/** A function that is copied keeps the program's `__dirname`, and every path built from it. */
 
 /** By script id and source, because a program may create the same function many times. */
 const usesByScript = new Map<string, Map<string, PathUse[]>>()
@@ -32,17 +33,17 @@ function topOf(path: string): string | undefined {
   return path.slice(parse(path).root.length).split(sep, 1)[0]
 }
 
-/** The warnings about a function's paths, by path. */
-export function pathWarnings(fn: Function, location: InspectedLocation): [path: string, warning: string][] {
+/** The paths that a function builds from its module's location. @param patterns `runtimeEnv.files` */
+export function nearbyPaths(
+  fn: Function,
+  location: InspectedLocation,
+  patterns: readonly string[],
+): ProgramPath[] {
   const text = textOf(fn)
   const known = usesByScript.getOrInsertComputed(location.scriptId, () => new Map<string, PathUse[]>())
   return known
     .getOrInsertComputed(text, () => usesOf(text, location))
-    .map(use => [
-      use.path,
-      `${describePath(use)} is on the program's machine, and does not travel with the function; read it in the program ` +
-        'and capture or broadcast() its content, or name it in runtimeEnv.files and use its relative path',
-    ])
+    .flatMap(use => programPath(use, patterns, describePath(use)) ?? [])
 }
 
 function usesOf(text: string, location: InspectedLocation): PathUse[] {

@@ -1,5 +1,6 @@
 import type { ClosureLinks } from '../closure-graph.ts'
 import type { Access } from '../state/access.ts'
+import type { ProgramPath } from '../worker-modules.ts'
 import { sharedVariables, type VariableSite } from './variable-identity.ts'
 
 export interface TracedVariable extends VariableSite {
@@ -22,6 +23,8 @@ export class CaptureTrace {
 
   /** The program's own functions among the objects. */
   readonly functions: Function[] = []
+  /** The program's files and folders that these name. */
+  readonly paths: ProgramPath[] = []
 
   reach(value: object, holder: object | undefined): void {
     addHolder(this.holders, value, holder)

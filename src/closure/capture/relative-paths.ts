@@ -3,22 +3,20 @@ import { isAbsolute, join, resolve } from 'node:path'
 import { types } from 'node:util'
 import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
+import { PATH_READERS } from '../../base/process/redirect-paths.ts'
 import { isCopiedByMember } from '../imported-values.ts'
-import { covers } from '../program/path-uses.ts'
+import { covers, programPath } from '../program/path-uses.ts'
 import { stringOf } from '../syntax/data-files.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
 import { functionProgram, type FunctionSource } from '../syntax/function-source.ts'
 import { scopesOf, type Variable } from '../syntax/scopes.ts'
 import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
 import { isObject } from '../value-shape.ts'
+import type { ProgramPath } from '../worker-modules.ts'
 
-/** On a peer, a relative path finds only the files of `runtimeEnv.files`, and not the rest of the program's folder. */
+/** On a peer, a relative path finds only the files that were sent, and not the rest of the program's folder. */
 
-const READER_NAMES = new Set(
-  'access createReadStream exists lstat open openAsBlob opendir readdir readFile realpath stat'
-    .split(' ')
-    .flatMap(name => [name, `${name}Sync`]),
-)
+const READER_NAMES = new Set(PATH_READERS)
 let readers: Set<unknown> | undefined
 
 function isReader(value: unknown): boolean {
@@ -35,15 +33,15 @@ export function mayReadFiles(value: unknown, { paths }: VariableUse): boolean {
 }
 
 /**
- * The warnings about relative paths that a function passes to a reading function of `node:fs`, by path.
+ * The relative paths that a function passes to a reading function of `node:fs`, except those of `runtimeEnv.files`.
  * @param captured The values of its free variables.
  * @param patterns `runtimeEnv.files`
  */
-export function relativePathWarnings(
+export function relativePaths(
   source: FunctionSource,
   captured: ReadonlyMap<string, unknown>,
   patterns: readonly string[],
-): [path: string, warning: string][] {
+): ProgramPath[] {
   const { calls, variables } = analyses.getOrInsertComputed(source, () => analyse(source))
   const evaluate = (node: AnyNode | null | undefined, steps = 0): unknown => {
     if (!node || steps > STEPS_MAX) return undefined
@@ -76,16 +74,15 @@ export function relativePathWarnings(
         return stringOf(node)
     }
   }
-  return calls.flatMap(([callee, argument]): [string, string][] => {
+  return calls.flatMap(([callee, argument]) => {
     const given = isReader(evaluate(callee)) ? evaluate(argument) : undefined
     if (typeof given !== 'string' || isAbsolute(given)) return []
     const path = resolve(given)
-    if (path === resolve() || !fs.existsSync(path)) return []
+    if (path === resolve()) return []
     if (patterns.some(pattern => covers(pattern, { path, isComputed: false }))) return []
-    const warning =
-      `${given} is in the program's folder, and does not travel with the function; name it in runtimeEnv.files, ` +
-      'or read it in the program and capture or broadcast() its content'
-    return [[path, warning]]
+    return (
+      programPath({ path: given, isComputed: false }, patterns, `${given}, in the program's folder,`) ?? []
+    )
   })
 }
 

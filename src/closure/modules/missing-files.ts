@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
-import { isEnvironmentFile, sizeOf } from '../program/named-files.ts'
+import { isEnvironmentFile, isSentUnasked, namedFiles } from '../program/named-files.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { covers, describePath, pathUsesIn } from '../program/path-uses.ts'
 import { MODULE_PATH } from '../syntax/data-files.ts'
@@ -8,41 +7,41 @@ import type { Reachability } from './reachability.ts'
 
 /**
  * A module that runs on a worker finds only some files beside it: those that the running modules name in a way that
- * `dataFileIn` recognizes, and those of `runtimeEnv.files`. This warns of the others that reachable code uses.
+ * `dataFileIn` recognizes, and those of `runtimeEnv.files`. This finds the others that reachable code uses.
+ * @returns Those to send, and why the rest cannot be.
  */
-export function missingFileWarnings(
+export function missingFiles(
   reaches: readonly Reachability[],
   running: ReadonlySet<OwnModule>,
   patterns: readonly string[] = [],
-): string[] {
+): { files: string[]; warnings: string[]; refusals: string[] } {
   const reached = reaches.flatMap(({ mentions }) => [...mentions.values()])
-  if (!reached.some(({ mention }) => MODULE_PATH.test(mention.name))) return []
-  // A named file that is too large has a warning of its own.
-  const named = new Set(
-    [...running].flatMap(({ file, syntax }) => syntax.files.map(each => resolve(file, '..', each))),
-  )
+  if (!reached.some(({ mention }) => MODULE_PATH.test(mention.name)))
+    return { files: [], warnings: [], refusals: [] }
+  const named = new Set([...running].flatMap(module => namedFiles(module).files))
   const travels = (path: string): boolean =>
-    (named.has(path) && isFile(path) && !isEnvironmentFile(path)) ||
-    running.values().some(({ file }) => file === path)
+    named.has(path) || running.values().some(({ file }) => file === path)
+  const files = new Set<string>()
   const warnings = new Map<string, string>()
+  const refusals: string[] = []
   for (const [module, mentions] of Map.groupBy(reached, each => each.module)) {
     const isEarlyAt = new Map(mentions.map(({ mention, isEarly }) => [mention.start, isEarly]))
     for (const use of pathUsesIn(module, { start: 0, end: module.text.length })) {
       const isEarly = isEarlyAt.get(use.mentionAt)
       if (isEarly === undefined || warnings.has(use.path) || patterns.some(pattern => covers(pattern, use)))
         continue
-      // The variables that a module loads from a file have their own warning.
+      // Workers load no variables from files. Reading such a variable is what fails.
       if (isEarly && isEnvironmentFile(use.path)) continue
       if (!use.isComputed && (travels(use.path) || !existsSync(use.path))) continue
-      warnings.set(
-        use.path,
-        `${module.placeOf(use.start)}: ${describePath(use)} does not travel with the module; name it in runtimeEnv.files`,
-      )
+      if (!use.isComputed && isSentUnasked(use.path)) {
+        files.add(use.path)
+        continue
+      }
+      const reason = `${module.placeOf(use.start)}: ${describePath(use)} does not travel with the module; name it in runtimeEnv.files`
+      warnings.set(use.path, reason)
+      // A name that a top level computes is mostly that of an optional file, such as `.env.${mode}`.
+      if (!isEarly || !use.isComputed) refusals.push(reason)
     }
   }
-  return [...warnings.values()]
-}
-
-function isFile(path: string): boolean {
-  return sizeOf(path) !== undefined
+  return { files: [...files], warnings: [...warnings.values()], refusals }
 }

@@ -26,11 +26,19 @@ export interface Watched {
   roots: ReadonlySet<unknown>
 }
 
+/** A use of a constant that cannot be copied, in code that workers do not run. */
+export interface PossibleChange {
+  variable: TopLevelVariable
+  place: string
+  /** By the look of all such uses, they only read. */
+  isHarmless: boolean
+}
+
 /** Finds code that workers do not run, and that may change a variable that they initialize themselves. */
 export function unsentChanges(
   modules: readonly OwnModule[],
   { reaches, settings, running, roots }: Watched,
-): string[] {
+): { changes: PossibleChange[]; warnings: string[] } {
   const all = [...reaches, settings]
   // Most uses may change a value with hidden state. For other values, only visible mutations count.
   const hidden = new Set(
@@ -44,16 +52,13 @@ export function unsentChanges(
     isInJob({ module, mention })
   const reached = all.flatMap(({ mentions }) => [...mentions.values()])
   const ofProperties = propertyChanges(modules, reached, runsOnWorkers)
-  if (watched.size === 0) return ofProperties
+  if (watched.size === 0) return { changes: [], warnings: ofProperties }
   const mayChange = (variable: TopLevelVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
-    if (hidden.has(variable)) {
-      const value = valueOf(variable)?.is
-      return !(mention.isArgument && roots.has(value)) && !isHarmless(value, members, mention)
-    }
+    if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
     return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
   }
-  const warnings = new Map<TopLevelVariable, string>()
+  const changes = new Map<TopLevelVariable, PossibleChange>()
   for (const module of modules) {
     for (const mention of module.syntax.mentions) {
       const on = originOf(module, mention)
@@ -63,20 +68,19 @@ export function unsentChanges(
         const variable = use.on.kind === 'variable' ? use.on.variable : undefined
         if (
           variable === undefined ||
-          warnings.has(variable) ||
+          changes.get(variable)?.isHarmless === false ||
           !mayChange(variable, use.on.members, use.mention)
         )
           continue
+        const isReading =
+          hidden.has(variable) && isHarmless(valueOf(variable)?.is, use.on.members, use.mention)
+        if (isReading && changes.has(variable)) continue
         if (runsOnWorkers({ module, mention }) || isInUnusedFunction({ module, mention }, modules)) continue
-        warnings.set(
-          variable,
-          `${module.placeOf(mention.start)}: workers make their own ${variable.name} (${variable.module.placeOf(variable.start)}) ` +
-            `and do not run this line; if it changes the value, put it into everywhere(() => …), and otherwise set runtimeEnv.modules to 'import'`,
-        )
+        changes.set(variable, { variable, place: module.placeOf(mention.start), isHarmless: isReading })
       }
     }
   }
-  return [...warnings.values(), ...ofProperties]
+  return { changes: [...changes.values()], warnings: ofProperties }
 }
 
 /** Whether a module's top level may change a constant that workers make themselves, as `container.bind(…)` does. */
@@ -129,8 +133,9 @@ function dottedName(origin: Origin): string {
   return `${origin.name}.${origin.members.find(member => member !== 'default')}`
 }
 
-export function environmentReadsOf(module: OwnModule): EnvironmentRead[] {
-  const reads = module.syntax.mentions.flatMap(mention => {
+/** @param texts Where to look for names that are computed. */
+export function environmentReadsOf(code: readonly ModuleMention[], texts: () => string[]): EnvironmentRead[] {
+  const reads = code.flatMap(({ module, mention }) => {
     const origin = originOf(module, mention)
     if (origin?.kind !== 'global' && origin?.kind !== 'builtin') return []
     if (origin.name !== 'process' && origin.name !== 'globalThis') return []
@@ -140,5 +145,5 @@ export function environmentReadsOf(module: OwnModule): EnvironmentRead[] {
       place: module.placeOf(mention.start),
     }))
   })
-  return withInferredNames(reads, () => [module.text])
+  return withInferredNames(reads, texts)
 }

@@ -1,5 +1,6 @@
 import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
+import { isAwaited } from '../program/progress.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { COMPILER_HELPERS } from '../syntax/decorator-helpers.ts'
 import type { Mention } from '../syntax/mentions.ts'
@@ -15,6 +16,12 @@ export interface Setting {
   /** Where the package is mentioned. */
   effect: Effect
 }
+
+/** The conventional names of functions that change the state of their package, and do nothing else. */
+const SETTERS =
+  /^(set|config|configure|extend|use|register|locale|updateLocale|mixin|(set|configure|register)[A-Z_]\w*)$/
+/** Their functions of these names change an argument or the environment. */
+const WITHOUT_SETTERS = /^(lodash|underscore|dotenv|@dotenvx)\b/
 
 const known = new WeakMap<OwnModule, Setting[]>()
 
@@ -69,6 +76,27 @@ export function isOrdinaryCall({ effect: { mention, on } }: Setting): boolean {
   // Elsewhere, as in `sqlite3.verbose()`, these switch a mode on.
   if (/^(debug|verbose|trace)$/.test(name)) return /^logger$/i.test(holder)
   return /^(validate(Sync|OrReject)?|log|info|warn|error|fatal)$/.test(name)
+}
+
+/**
+ * Whether the statement is an assignment or calls a setter. Any other call may as well send a request or delete a file,
+ * so it can be neither repeated nor refused. What is awaited is taken for I/O, as in `await store.set(key, value)`.
+ */
+export function isCertain({ package: name, effect: { module, mention, on } }: Setting): boolean {
+  const isSetter = SETTERS.test(on.members.at(-1) ?? '') && !WITHOUT_SETTERS.test(name.package)
+  const changesState =
+    mention.calls.length === 0 || (mention.isCalled && mention.calls.length === 1 && isSetter)
+  return changesState && !isAwaited(module, mention)
+}
+
+/** The position that a module's top level must reach. A last statement that is not certain may be what stops it. */
+export function endOfSettings(
+  module: OwnModule,
+  settings: readonly Setting[],
+): [line: number, column: number] {
+  const ends = settings.map(each => each.mention.statement[isCertain(each) ? 'end' : 'start'])
+  const lines = module.text.slice(0, Math.max(...ends)).split('\n')
+  return [lines.length, lines.at(-1)!.length + 1]
 }
 
 /** Whether the reference is inside a function that is sent to workers. */

@@ -7,7 +7,8 @@ import { keyOf, type Range } from '../syntax/mentions.ts'
 import { scopesOf, type Variable } from '../syntax/scopes.ts'
 import { childrenOf, memberName, parseProgram, resultOf } from '../syntax/simple-syntax.ts'
 import { declareExports } from '../syntax/tsc-exports.ts'
-import { sizeOf } from './named-files.ts'
+import type { ProgramPath } from '../worker-modules.ts'
+import { fileIdentity, isSentUnasked, sizeOf } from './named-files.ts'
 import { originOf } from './origins.ts'
 import type { OwnModule } from './own-modules.ts'
 
@@ -239,6 +240,29 @@ function mayReachFile([parent, ...outer]: readonly AnyNode[]): boolean {
 /** The path for a message. */
 export function describePath({ path, isComputed, base }: ModulePath): string {
   return `${isComputed ? `${path}…` : path}, built from ${base},`
+}
+
+/**
+ * How workers get a path of a copied function. Undefined if the program has nothing there either.
+ * @param patterns `runtimeEnv.files`
+ * @param description Its name for a message.
+ */
+export function programPath(
+  use: Pick<ModulePath, 'path' | 'isComputed'>,
+  patterns: readonly string[],
+  description: string,
+): ProgramPath | undefined {
+  // Of a computed name, only the folder is known.
+  const path = use.isComputed ? dirname(`${use.path}*`) : use.path
+  const source = resolve(path)
+  const identity = fileIdentity(source)
+  if (identity === undefined) return undefined
+  if (isSentUnasked(source) || patterns.some(pattern => covers(pattern, { ...use, path: source })))
+    return { path, source, identity }
+  const reason =
+    `${description} does not travel with the function, because folders, secrets and files above 64 MiB are not sent unasked; ` +
+    'name it in runtimeEnv.files, or read it in the program and capture or broadcast() its content'
+  return { path, source, identity, reason }
 }
 
 /** Whether a pattern of `runtimeEnv.files` sends a path. For a folder or a computed name, something from there is enough. */

@@ -4,7 +4,9 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { raceAbort, ShoalError } from '../../base/index.ts'
+import { getCallSites, type CallSiteObject } from 'node:util'
+import { raceAbort } from '../../base/index.ts'
+import { jobRefusal } from '../job-refusal.ts'
 import {
   FILE_WRITERS,
   PROCESS_STARTERS,
@@ -36,6 +38,9 @@ const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'
 
 const loading = new AsyncLocalStorage<ModuleLoad & { isOver: boolean }>()
 
+/** The stacks of the errors of `forbid`, with the positions of the code that ran, and not those of source maps. */
+export const stoppedAt = new WeakMap<object, CallSiteObject[]>()
+
 /** @throws CLOSURE_REFUSED if called by the top-level code of a module that `guarded` is loading */
 export function forbid(effect: ForbiddenEffect): void {
   const load = loading.getStore()
@@ -52,7 +57,9 @@ export function forbid(effect: ForbiddenEffect): void {
     if (place !== undefined) break
   }
   const reason = forbiddenEffectMessage(place ?? load.name, effect)
-  throw new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason)
+  const error = jobRefusal(reason)
+  stoppedAt.set(error, getCallSites(FRAMES_MAX, { sourceMap: false }))
+  throw error
 }
 
 /** Loads a module under guards. One that only configures packages also fails on unhandled errors and on a timeout. */

@@ -9,7 +9,7 @@ import { threadPackages } from '../packages/packages.ts'
 import { placeIn, sourceMapIn } from '../source-maps.ts'
 import { frameLocation, registerPositions } from '../stack-frames.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
-import { forbid } from './load-guards.ts'
+import { forbid, stoppedAt } from './load-guards.ts'
 import { ViteRunner } from './vite-runner.ts'
 
 /** The URL scheme of the virtual module that replaces `'shoal'` for each importer. */
@@ -69,6 +69,13 @@ export class ModuleLoader {
       ? (this.#modules.get(url) ?? this.#modules.get(workerUrl(url)))
       : undefined
     return module && placeIn(module.text, { ...at, file: programPath(module.url) })
+  }
+
+  /** Whether the top level of a module had got this far when a guard stopped it. @param url Its URL in the program. */
+  hadReached(url: string, [line, column]: readonly [number, number], error: unknown): boolean {
+    const names = [workerUrl(url), fileURLToPath(workerUrl(url)), pathAtOrigin(url)]
+    const top = stoppedAt.get(Object(error))?.findLast(({ scriptName }) => names.includes(scriptName))
+    return top !== undefined && (top.lineNumber - line || top.columnNumber - column) >= 0
   }
 
   #followSourceMap(url: string, module: ShippedModule): void {

@@ -2,6 +2,8 @@ import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { declareClass } from '../../rows/index.ts'
+import { jobRefusal } from '../job-refusal.ts'
+import { stateDigest } from '../hidden-state.ts'
 import { CLASS_REMEDY, settingsMissing } from '../forbidden-effects.ts'
 import { importedValue, standIns, topLevels } from '../imported-values.ts'
 import { threadPackages } from '../packages/packages.ts'
@@ -13,12 +15,14 @@ import {
   STAND_INS,
   stepKey,
   type EverywhereStep,
+  type ExpectedState,
   type ModuleStep,
   type VariableCopy,
   type WorkerModules,
 } from '../worker-modules.ts'
 import { guarded } from './load-guards.ts'
 import { ModuleLoader } from './module-loader.ts'
+import { useProgramPaths } from './program-paths.ts'
 import { refreshVariable } from './refresh-variable.ts'
 
 /**
@@ -33,6 +37,8 @@ const failed = new Map<string, unknown>()
 /** The results of `everywhere` by key, whether a step or a module has called it. */
 const results = new Map<string, unknown>()
 const calls = new Map<string, number>()
+/** The expected states that a constant has had. Tasks may change it afterwards. */
+const confirmed = new Set<string>()
 
 const loader = new ModuleLoader((url, make) => once(everywhereKey(url, textOf(make), calls), make))
 
@@ -49,7 +55,11 @@ export async function runModules({
   copies,
   classes,
   hasMetadataSymbol,
+  paths = [],
+  refusals: [refusal] = [],
 }: WorkerModules): Promise<string[]> {
+  if (refusal !== undefined) throw jobRefusal(refusal)
+  useProgramPaths(paths)
   if (hasMetadataSymbol === true && !('metadata' in Symbol))
     Reflect.set(Symbol, 'metadata', Symbol.for('Symbol.metadata'))
   loader.add(modules)
@@ -67,6 +77,7 @@ export async function runModules({
         failed.set(key, error)
       }
     }
+    if (failed.has(key) && lacksSettings(step, failed.get(key))) throw lostSettings(step, failed.get(key))
     const warning = failed.has(key) ? warningOf(step, failed.get(key)) : undefined
     if (warning !== undefined) warnings.push(warning)
   }
@@ -89,6 +100,32 @@ export function refreshCopies(copies: readonly VariableCopy[], context: Deserial
       standIns.set(url, { ...standIns.get(url), ...Object(deserializeValue(closure, context)) })
     return false
   })
+}
+
+/** @throws CLOSURE_REFUSED if the program has changed a constant that this worker has made itself */
+export function checkStates(states: readonly ExpectedState[]): void {
+  for (const { url, name, digest, reason } of states) {
+    const key = `${digest} ${name} ${url}`
+    if (confirmed.has(key)) continue
+    const own = stateDigest(importedValue({ from: url, path: [name] }))
+    if (own !== undefined && own !== digest) throw jobRefusal(reason)
+    confirmed.add(key)
+  }
+}
+
+function lacksSettings(step: ModuleStep, error: unknown): boolean {
+  // A module registers its variables when it has run to its end.
+  if (step.kind !== 'module' || step.settingsEnd === undefined || topLevels.has(step.url)) return false
+  return !loader.hadReached(step.url, step.settingsEnd, error)
+}
+
+function lostSettings(step: ModuleStep, error: unknown): unknown {
+  if (hasCode(error, 'PACKAGE_MISSING')) return error
+  return jobRefusal(
+    `workers cannot make the settings of packages in ${nameOf(step)}, because ${causeOf(step, error)}; ` +
+      'move the settings to a module that does nothing else, or put that code under if (import.meta.main)',
+    { cause: error },
+  )
 }
 
 async function run(step: ModuleStep): Promise<void> {
@@ -123,10 +160,10 @@ function nameOf(step: ModuleStep): string {
 }
 
 function failure(step: ModuleStep, error: unknown): unknown {
-  if (step.kind === 'module' && step.isOffline === true && !hasCode(error, 'PACKAGE_MISSING')) {
-    const reason = unregistered(step, error)
-    return new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason, { cause: error })
-  }
+  if (step.kind === 'module' && step.isOffline === true && !hasCode(error, 'PACKAGE_MISSING'))
+    return step.classes === undefined
+      ? lostSettings(step, error)
+      : jobRefusal(unregistered(step, error), { cause: error })
   if (hasCode(error, 'CLOSURE_REFUSED') && step.kind === 'module') {
     const message =
       `workers must run ${nameOf(step)} for a value that cannot be copied, but ${error.message}; ` +
@@ -149,8 +186,11 @@ function warningOf(step: ModuleStep, error: unknown): string | undefined {
 }
 
 function unregistered(step: ModuleStep & { kind: 'module' }, error: unknown): string {
-  const cause = hasCode(error, 'CLOSURE_REFUSED') ? error.message : failedOnWorker(step, error)
-  return `tasks cannot get ${step.classes?.join(', ')} with what decorators or calls have registered for it, because ${cause}; ${CLASS_REMEDY}`
+  return `tasks cannot get ${step.classes?.join(', ')} with what decorators or calls have registered for it, because ${causeOf(step, error)}; ${CLASS_REMEDY}`
+}
+
+function causeOf(step: ModuleStep, error: unknown): string {
+  return hasCode(error, 'CLOSURE_REFUSED') ? error.message : failedOnWorker(step, error)
 }
 
 function failedOnWorker(step: ModuleStep, error: unknown): string {

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual, types } from 'node:util'
 import { encodeTemporal, isTemporal } from '../../base/temporal.ts'
+import { inspector } from '../function-inspector.ts'
+import { fieldsOf } from '../hidden-state.ts'
 import { isObject } from '../value-shape.ts'
-import { FIELD_SEPARATOR } from '../worker-modules.ts'
+import { ALL_FIELDS, FIELD_SEPARATOR } from '../worker-modules.ts'
 
 /**
  * Gives a top-level variable or a static field the program's value. The object of a constant is changed in place, because values that the
@@ -14,6 +16,8 @@ export function refreshVariable(
   isConstant: boolean,
   copy: unknown,
 ): boolean {
+  if (name.endsWith(ALL_FIELDS) && types.isMap(copy))
+    return refreshInstance(Reflect.get(variables, name.slice(0, -ALL_FIELDS.length)), copy)
   if (!Object.hasOwn(variables, name)) return refreshField(variables, name, copy)
   const own: unknown = Reflect.get(variables, name)
   if (isEqual(own, copy)) return false
@@ -33,6 +37,19 @@ export function refreshVariable(
     const [old, wanted] = [own, copy].map(holder => Object.getOwnPropertyDescriptor(holder, key))
     if (!isEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
   }
+  return true
+}
+
+function refreshInstance(instance: object, wanted: ReadonlyMap<unknown, unknown>): boolean {
+  const own = new Map(fieldsOf(instance))
+  if (isEqual(own, wanted)) return false
+  // All are replaced, because they may share objects.
+  for (const key of own.keys()) {
+    if (key.startsWith('#')) inspector().setPrivateField(instance, key, wanted.get(key))
+    else if (!wanted.has(key)) Reflect.deleteProperty(instance, key)
+  }
+  for (const [key, value] of wanted)
+    if (!String(key).startsWith('#')) Reflect.set(instance, String(key), value)
   return true
 }
 

@@ -5,9 +5,11 @@ import type { ModuleVariables } from './builtins/setup-cache.ts'
 /** The program's modules that a worker has loaded for one job. */
 export interface LoadedModules {
   warnings: readonly string[]
+  /** The environment variables that matter to the job, if the top levels have read them. */
+  variablesRead: readonly string[]
   /** The values that the variables of these modules had when the job's action was called. */
   variables: ModuleVariables
-  /** Assigns those values to the variables. @returns The variables that changed. */
+  /** Assigns those values to the variables. @returns The variables that changed. @throws CLOSURE_REFUSED */
   refresh(context: DeserializeContext): Set<string>
 }
 
@@ -24,8 +26,13 @@ export async function loadModules({
     const keyOf = ({ name, url }: { name: string; url: string }): string => `${name} ${url}`
     loaded = {
       warnings: (await runner?.runModules(wanted)) ?? [],
+      variablesRead: wanted.variablesRead ?? [],
       variables: new Map(wanted.copies.map(copy => [keyOf(copy), copy.closure])),
-      refresh: context => new Set(runner?.refreshCopies(wanted.copies, context).map(keyOf)),
+      refresh(context) {
+        const changed = runner?.refreshCopies(wanted.copies, context)
+        runner?.checkStates(wanted.states ?? [])
+        return new Set(changed?.map(keyOf))
+      },
     }
   }
   await preloadPackages([...closures, ...classes.map(({ closure }) => closure)])

@@ -148,11 +148,13 @@ export class PlanFunctions {
   }
 }
 
-/** The copied variables that values from modules read, and the calls of `everywhere`, which may configure packages. */
+/** The copied variables that values from modules read, and the steps that may configure packages. */
 function stateOf({ nodes, packages }: TracedClosure, { workers }: GroupModules): unknown[] {
   const isImporting = nodes.some(({ kind }) => kind === 'imported')
   if (!isImporting && packages.length === 0) return []
-  const calls = workers.steps.flatMap(step => (step.kind === 'everywhere' ? [step.id] : []))
+  const calls = workers.steps.flatMap(step =>
+    step.kind === 'everywhere' ? step.id : step.kind === 'module' && step.isOffline === true ? step.url : [],
+  )
   return [...calls, ...(isImporting ? workers.copies : [])]
 }
 

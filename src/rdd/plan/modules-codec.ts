@@ -36,6 +36,7 @@ const step = z.discriminatedUnion('kind', [
     isWarned: z.boolean(),
     isOffline: z.literal(true).exactOptional(),
     classes: z.array(text).exactOptional(),
+    settingsEnd: z.tuple([z.number(), z.number()]).exactOptional(),
   }),
   z.object({
     kind: z.literal('everywhere'),
@@ -63,6 +64,12 @@ const workerModules: z.ZodType<WorkerModules> = z.object({
   copies,
   classes: z.array(z.object({ id: text, url, name: text })),
   hasMetadataSymbol: z.boolean().exactOptional(),
+  variablesRead: z.array(text).exactOptional(),
+  paths: z
+    .array(z.object({ path: text, source: path, identity: text, reason: text.exactOptional() }))
+    .exactOptional(),
+  states: z.array(z.object({ url, name: text, digest: text, reason: text })).exactOptional(),
+  refusals: z.array(text).exactOptional(),
 })
 
 export function encodeModules(modules: WorkerModules): Uint8Array {

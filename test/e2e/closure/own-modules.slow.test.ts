@@ -14,14 +14,14 @@ afterAll(() => bare[Symbol.dispose]())
 
 const OPEN = `import { connect, everywhere } from 'shoal'
   const warnings = []
-  const open = () => connect({ onWarning: text => warnings.push(text) })
+  const open = envVars => connect({ runtimeEnv: { envVars }, onWarning: text => warnings.push(text) })
   const report = value => console.log('REPORT', JSON.stringify(value))
 `
 
 /** One job for all idioms, so that one worker loads their packages. */
 const ALL_IDIOMS = `${OPEN}${IDIOMS.map((file, i) => `import { f as f${i} } from './idioms/${file}'`).join('\n')}
   async function main() {
-    await using mesh = await open()
+    await using mesh = await open({ TAX_RATE: process.env.TAX_RATE })
     const all = async n => ({ ${IDIOMS.map((file, i) => `'${file}': await f${i}(n)`).join(', ')} })
     const rdd = mesh.parallelize([1, 2, 3], 3).mapAsync(all)
     const got = await rdd.collect()
@@ -43,21 +43,15 @@ async function run(project: OwnProject, runner: keyof typeof PROGRAMS, text: str
 
 const runners = ['node', 'tsx', 'vitest'] as const
 
-test.each(runners)(
-  'common module patterns work on workers under %s, and reading an unsent env variable warns',
-  async runner => {
-    using project = new OwnProject()
-    const [{ got, want, warnings, plan }] = await run(project, runner, ALL_IDIOMS)
-    expect(want[0]['env-file.ts']).toBe(19)
-    expect(got).toEqual(want.map(row => ({ ...row, 'env-file.ts': 0 })))
-    expect(warnings).toEqual([
-      expect.stringMatching(/env-file\.ts:\d+: process\.env\.TAX_RATE is set in the program/),
-    ])
-    expect(plan).toMatch(/shipped packages: ajv \d.*, zod \d/)
-    expect(plan).toMatch(/modules that run on workers: .*idioms\/dayjs-plugin\.ts/)
-    expect(plan).not.toMatch(/idioms\/(lodash|date-fns|file-at-start|env-file)\.ts/)
-  },
-)
+test.each(runners)('common module patterns work on workers under %s', async runner => {
+  using project = new OwnProject()
+  const [{ got, want, warnings, plan }] = await run(project, runner, ALL_IDIOMS)
+  expect(want[0]['env-file.ts']).toBe(19)
+  expect({ got, warnings }).toEqual({ got: want, warnings: [] })
+  expect(plan).toMatch(/shipped packages: ajv \d.*, zod \d/)
+  expect(plan).toMatch(/modules that run on workers: .*idioms\/dayjs-plugin\.ts/)
+  expect(plan).not.toMatch(/idioms\/(lodash|date-fns|file-at-start|env-file)\.ts/)
+})
 
 test.each(runners)(
   'under %s, modules and everywhere() run once, and each job has its own values',
@@ -282,20 +276,25 @@ describe('user modules', () => {
     const withOutcome = (wanted: Verdict['outcome']): string[] =>
       Object.keys(verdicts).filter(name => verdicts[name]!.outcome === wanted)
     expect(withOutcome('wrong')).toEqual(['setting-with-result', 'setting-in-callback'])
-    expect(withOutcome('warned')).toEqual([
-      'cache-filled-later',
-      'cache-filled-in-callback',
-      'entry-setting',
-      'entry-calls-setup',
-    ])
+    expect(withOutcome('warned')).toEqual([])
     expect(verdicts['logger-with-file']).toEqual({
       outcome: 'refused',
       text: expect.stringMatching(/lib\.ts:\d*2 changes a file/),
     })
-    const onlyOnWorkers = ['logger-with-file', 'exit-beside-setting', 'unawaited-beside-setting']
+    const onlyOnWorkers = [
+      'cache-filled-later',
+      'cache-filled-in-callback',
+      'entry-calls-setup',
+      'logger-with-file',
+      'exit-beside-setting',
+      'unawaited-beside-setting',
+    ]
     expect(withOutcome('refused')).toEqual([
       'client-made-later',
       'large-table-filled-later',
+      'cache-filled-later',
+      'cache-filled-in-callback',
+      'entry-calls-setup',
       'entry-schema',
       'logger-with-file',
       'mesh-beside-schema',
@@ -309,7 +308,6 @@ describe('user modules', () => {
       'schema-of-arguments',
       'exit-beside-setting',
       'unawaited-beside-setting',
-      'program-beside-setting',
     ])
     const local = await runHardCases(project, 'node')
     for (const name of Object.keys(verdicts).filter(each => !onlyOnWorkers.includes(each)))

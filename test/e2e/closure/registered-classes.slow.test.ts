@@ -354,7 +354,7 @@ test.each([
   ['legacy', '--keep-names --format=cjs --outfile=out.cjs'],
   ['standard', '--format=cjs --outfile=out.cjs'],
 ])(
-  'a minified bundle refuses %s decorators outside everywhere(), and warns of settings, with %s',
+  'a minified bundle refuses %s decorators outside everywhere(), and repeats settings, with %s',
   async (kind, options) => {
     using project = projectOf({
       'compare.ts': COMPARE,
@@ -365,13 +365,13 @@ test.each([
       class Here { @Min(1) n: number = 1 }
       const Made = everywhere(() => { class Made { @Min(1) n: number = 0 }; return Made })
       Decimal.set({ precision: 3 })
-      compare({ decorated: () => broken(new Here()), made: () => broken(new Made()), setting: () => new Decimal(1).toString() })`,
+      compare({ decorated: () => broken(new Here()), made: () => broken(new Made()), setting: () => new Decimal(1).div(3).toString() })`,
     })
     compile(project, `main.ts --bundle --minify --packages=external ${options}`, kind === 'legacy')
     const [report] = await project.run('node', [options.slice(-'out.cjs'.length)], cluster())
     expect(report).toEqual({
       wrong: {},
-      warnings: { setting: [expect.stringContaining('may configure decimal.js')] },
+      warnings: {},
       errors: { decorated: refused('never run an entry file, a test file, a bundle') },
     })
   },

@@ -26,7 +26,6 @@ test.each([
   'const f = n => existsSync(join(import.meta.dirname, `data`, `${n}.txt`))',
   'const f = n => existsSync(new URL(`./data/${n}.txt`, import.meta.url))',
   `const f = () => readdirSync(join(import.meta.dirname, 'data'))`,
-  `const DIR = import.meta.dirname, f = () => import.meta.main || existsSync(join(DIR, 'data/0.txt'))`,
 ])('a file that does not travel causes a warning, until runtimeEnv.files sends it: %s', async text => {
   expect(await warningsOf(text)).toEqual([
     expect.stringMatching(/:3: .*built from import\.meta.*runtimeEnv\.files$/),
@@ -37,6 +36,7 @@ test.each([
 
 test.each([
   `const f = () => existsSync(join(import.meta.dirname, 'data', '0.txt'))`,
+  `const DIR = import.meta.dirname, f = () => import.meta.main || existsSync(join(DIR, 'data/0.txt'))`,
   `const f = () => import.meta.url.length\nexport const other = name => existsSync(join(import.meta.dirname, name))`,
 ])('a file that travels, or that the job does not use, causes none: %s', async text => {
   expect(await warningsOf(text)).toEqual([])

@@ -1,8 +1,9 @@
+import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { createLocal, type LocalOptions } from '../../../src/index.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
 
-/** Warnings about files that a function names by its module's location. */
+/** Which files are found that a function names by a relative path, or by its module's location. */
 
 const project = new PackageFolder()
 afterAll(() => project[Symbol.dispose]())
@@ -15,18 +16,18 @@ const HEADS = {
 }
 let programs = 0
 
-async function warningsOf(
+async function filesOf(
   format: keyof typeof HEADS,
   text: string,
   options: LocalOptions = {},
-): Promise<string[]> {
+): Promise<{ sent: string[]; warnings: string[] }> {
   const exported = format === 'cjs' ? 'exports.f = f' : 'export { f }'
   const file = `program${programs++}.${format}`
   const { f } = await project.program<{ f: () => unknown }>(file, `${HEADS[format]}${text}\n${exported}`)
   const warnings: string[] = []
   await using mesh = createLocal({ ...options, onWarning: warning => warnings.push(warning) })
-  await mesh.range(1).map(f).collect()
-  return warnings
+  const plan = await mesh.range(1).map(f).explain()
+  return { sent: /shipped files: (.*)/.exec(plan)?.[1]?.split(', ') ?? [], warnings }
 }
 
 test.each<[keyof typeof HEADS, string]>([
@@ -45,13 +46,21 @@ test.each<[keyof typeof HEADS, string]>([
     'mjs',
     `import * as paths from './paths.mjs'\nconst f = () => existsSync(path.join(paths.DIR, 'stop.txt'))`,
   ],
-])('a copied function warns of a path beside its module: %s %s', async (format, text) => {
-  expect(await warningsOf(format, text)).toEqual([
-    expect.stringMatching(
-      /^map\(\): .*stop\.txt, built from \S+, is on the program's machine.*runtimeEnv\.files/,
-    ),
-  ])
+])('a copied function brings a file beside its module: %s %s', async (format, text) => {
+  expect(await filesOf(format, text)).toEqual({ sent: [expect.stringMatching(/stop\.txt$/)], warnings: [] })
 })
+
+test.each(['.env', 'prod.key', 'credentials.json', '.shoal/peers/state', 'folder'])(
+  '%s is not sent unasked',
+  async name => {
+    project.write(name === 'folder' ? 'folder/file' : name, '')
+    const text = `const f = () => existsSync(path.join(__dirname, '${name}'))`
+    const warnings = [expect.stringMatching(/does not travel with the function.*runtimeEnv\.files/)]
+    expect(await filesOf('cjs', text)).toEqual({ sent: [], warnings })
+    const runtimeEnv = { files: [join(project.directory, name)] }
+    expect((await filesOf('cjs', text, { runtimeEnv })).warnings).toEqual([])
+  },
+)
 
 test.each([
   `const f = () => [path.basename(__filename), { source: __filename }, __dirname.length]`,
@@ -59,7 +68,7 @@ test.each([
   `const SHARED = ${JSON.stringify(project.directory)}, f = () => existsSync(SHARED)`,
   `const DATA = '/mnt/data' || __dirname, f = () => existsSync(DATA)`,
 ])('no file beside the module is used: %s', async text => {
-  expect(await warningsOf('cjs', text)).toEqual([])
+  expect(await filesOf('cjs', text)).toEqual({ sent: [], warnings: [] })
 })
 
 test.each<[keyof typeof HEADS, string]>([
@@ -71,11 +80,11 @@ test.each<[keyof typeof HEADS, string]>([
     `const DIR = 'docs', f = () => { const file = path.join(DIR, 'limits.md'); return existsSync(file) }`,
   ],
   ['mjs', "import * as fs from 'node:fs'\nconst DIR = 'docs', f = () => fs.existsSync(`${DIR}/limits.md`)"],
-])('a relative path causes a warning, until runtimeEnv.files sends it: %s %s', async (format, text) => {
-  expect(await warningsOf(format, text)).toEqual([
-    expect.stringMatching(/docs.limits\.md is in the program's folder.*runtimeEnv\.files/),
-  ])
-  expect(await warningsOf(format, text, { runtimeEnv: { files: ['docs/*.md'] } })).toEqual([])
+])('a copied function brings a file with a relative path: %s %s', async (format, text) => {
+  expect(await filesOf(format, text)).toEqual({
+    sent: [expect.stringMatching(/docs.limits\.md$/)],
+    warnings: [],
+  })
 })
 
 test.each([
@@ -85,5 +94,5 @@ test.each([
   `const file = 'package.json', f = () => ['none'].map(file => existsSync(file)).concat(file)`,
   `const store = { open: name => name }, f = () => store.open('package.json')`,
 ])("no file of the program's folder is read by a relative path: %s", async text => {
-  expect(await warningsOf('cjs', text)).toEqual([])
+  expect(await filesOf('cjs', text)).toEqual({ sent: [], warnings: [] })
 })

@@ -132,7 +132,7 @@ describe('an unserializable constant that both the program and its tasks use', (
     [`shared.on('connect', other)`, POOL],
     ['other(shared.set(1, 2))', CACHE],
     ['other(shared)', CACHE],
-    [`shared.query('insert')`, ['', 'new (class Database { #rows = []; query() {} })()']],
+    [`shared.query('insert')`, ['', 'new (class Database { #rows = new WeakSet(); query() {} })()']],
   ])('warns about %s', async (use, constant) => {
     expect(await warningsOf(constant, use)).toEqual([
       expect.stringContaining('workers make their own shared'),
@@ -141,14 +141,14 @@ describe('an unserializable constant that both the program and its tasks use', (
 })
 
 test('an entry file that validates with a package does not count as configuring it', async () => {
-  project.install('checks', {}, { 'index.js': 'exports.parse = n => n; exports.use = () => {}' })
+  project.install('checks', {}, { 'index.js': 'exports.parse = n => n; exports.plug = () => {}' })
   const entry = (name: string, call: string): Promise<Exports> =>
     project.program(
       name,
       `import 'vitest'\nimport checks from 'checks'\n${call}\nexport const f = n => checks.parse(n)`,
     )
   expect((await run((await entry('parses.mjs', 'checks.parse(1)')).f)).warnings).toEqual([])
-  expect((await run((await entry('uses.mjs', 'checks.use(1)')).f)).warnings).toEqual([
+  expect((await run((await entry('uses.mjs', 'checks.plug(1)')).f)).warnings).toEqual([
     expect.stringContaining('may configure checks'),
   ])
 })
