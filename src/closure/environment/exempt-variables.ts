@@ -15,7 +15,7 @@ const EXEMPT = [
 /** Ignores case, for `npm_config_cache` and for Windows' `Path`. */
 const PATTERN = new RegExp(`^(?:${EXEMPT.join('|').replaceAll('*', '.*')})$`, 'i')
 
-/** Whether a package may read this variable in a task without a warning. */
+/** Whether a task may read this variable although it was not sent. */
 export function isExemptVariable(name: string): boolean {
   return PATTERN.test(name)
 }

@@ -31,20 +31,21 @@ export class JobEnvironment implements Disposable {
 
   async #prepare(): Promise<WorkerEnvironment | undefined> {
     if (this.#runtimeEnv === undefined) return undefined
-    const { timeZone, bundle, program } = this.#runtimeEnv
+    const { timeZone, bundle, program, absent = [] } = this.#runtimeEnv
     const variables = {
       ...(timeZone !== processTimeZone() && { TZ: timeZone }),
       ...this.#runtimeEnv.variables,
     }
-    if (bundle === undefined && program === undefined && Object.keys(variables).length === 0) return undefined
+    if (bundle === undefined && program === undefined && Object.keys(variables).length + absent.length === 0)
+      return undefined
     const unpacked =
       bundle &&
       (await this.#bundles.acquire(bundle, this.#needs, (this.#over ??= new AbortController()).signal))
     // By root, not by hash: a bundle that was evicted comes back in another folder.
     const key = createHash('sha256')
-      .update(JSON.stringify([variables, unpacked?.root, program]))
+      .update(JSON.stringify([variables, absent, unpacked?.root, program]))
       .digest('hex')
-    return { key, variables, program, ...unpacked }
+    return { key, variables, absent, program, ...unpacked }
   }
 
   [Symbol.dispose](): void {

@@ -76,11 +76,13 @@ export class TaskRunner {
 
   /** Runs one attempt. Never rejects: failures are part of the outcome. */
   async runTask(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
-    // Capture has found the environment variables that the program's own functions read.
-    if ((plan.packages ?? plan.modules ?? plan.runtimeEnv?.bundle) === undefined)
+    // In a local task, capture has found the environment variables that the program's own functions read.
+    if ((plan.packages ?? plan.modules ?? plan.runtimeEnv?.unsent ?? plan.runtimeEnv?.bundle) === undefined)
       return await this.#run(jobKey, plan, input, ports)
     const reads = this.#reads.getOrInsertComputed(jobKey, () => new JobReads(plan, this.#isLocal))
     const outcome = await reads.watch(() => this.#run(jobKey, plan, input, ports))
+    const refusal = reads.refusal()
+    if (refusal !== undefined) return failedOutcome(refusal, input)
     // A missing variable may be why it failed.
     if (outcome.type === 'failed' && plan.values === undefined && reads.all().length > 0)
       outcome.error.details = { ...outcome.error.details, [VARIABLES_READ_ID]: reads.all() }
@@ -92,7 +94,7 @@ export class TaskRunner {
     let modules: LoadedModules | undefined
     try {
       if (plan.modules !== undefined || plan.packages !== undefined)
-        modules = await this.#modulesOf(jobKey, plan)
+        modules = await this.#reads.get(jobKey)?.prepare(() => this.#modulesOf(jobKey, plan))
       job = this.#jobOf(jobKey, plan)
       if (modules !== undefined && this.#refreshed !== jobKey) {
         this.#refreshed = undefined

@@ -53,7 +53,7 @@ export class LocalRunner implements JobRunner {
   readonly #engine: TaskRunner
   readonly #files: LocalFiles
   readonly #memoryLimitBytes: number
-  readonly #envVars: Readonly<Record<string, string>>
+  readonly #envVars: Readonly<Record<string, string | undefined>>
   readonly #spill = new MemorySpill()
   readonly #cache = new MemoryCache()
   /** Decoded once, as a worker does. */

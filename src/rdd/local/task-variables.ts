@@ -1,8 +1,10 @@
 import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 
+type Variables = Readonly<Record<string, string | undefined>>
+
 interface Replaced {
   original: string | undefined
-  value: string
+  value: string | undefined
   /** The number of running tasks that use the value. */
   tasks: number
   restored: PromiseWithResolvers<void>
@@ -11,10 +13,7 @@ interface Replaced {
 const replaced = new Map<string, Replaced>()
 
 /** Sets environment variables in this process while a local task runs. It waits for tasks that run with other values. */
-export async function setVariables(
-  variables: Readonly<Record<string, string>>,
-  { signal }: AbortOptions,
-): Promise<Disposable> {
+export async function setVariables(variables: Variables, { signal }: AbortOptions): Promise<Disposable> {
   for (let other = conflictOf(variables); other !== undefined; other = conflictOf(variables))
     await (signal === undefined ? other.restored.promise : raceAbort(other.restored.promise, signal))
   const entries = Object.entries(variables).map(([name, value]) => {
@@ -26,7 +25,7 @@ export async function setVariables(
     }
     entry.tasks++
     replaced.set(name, entry)
-    process.env[name] = value
+    assign(name, value)
     return [name, entry] as const
   })
   return {
@@ -34,15 +33,19 @@ export async function setVariables(
       for (const [name, entry] of entries) {
         if (--entry.tasks > 0) continue
         replaced.delete(name)
-        if (entry.original === undefined) delete process.env[name]
-        else process.env[name] = entry.original
+        assign(name, entry.original)
         entry.restored.resolve()
       }
     },
   }
 }
 
-function conflictOf(variables: Readonly<Record<string, string>>): Replaced | undefined {
+function assign(name: string, value: string | undefined): void {
+  if (value === undefined) delete process.env[name]
+  else process.env[name] = value
+}
+
+function conflictOf(variables: Variables): Replaced | undefined {
   for (const [name, entry] of replaced)
     if (Object.hasOwn(variables, name) && variables[name] !== entry.value) return entry
   return undefined

@@ -14,14 +14,15 @@ export interface RuntimeEnvOptions {
    * Environment variables that tasks get in addition to those of their peer, up to 128 KiB in total. Shoal writes the
    * values to no log, event or page. `TZ` changes the time zone of tasks, which is otherwise the program's. They are
    * set after the worker has started, so `NODE_OPTIONS` and `LD_LIBRARY_PATH` affect only the commands that a task
-   * starts.
+   * starts. With the value `undefined`, tasks find a variable absent. A task fails if it reads one that is not named
+   * here, and that only the program has.
    */
-  envVars?: Readonly<Record<string, string>>
+  envVars?: Readonly<Record<string, string | undefined>>
   /** Installed packages to send although no import refers to them, such as a plugin that is named by a string. */
   packages?: readonly string[]
   /**
    * Files, directories and globs to send, relative to the working directory at `connect()`. Tasks find them under the
-   * same relative paths, except on peers with `--tasks threads`.
+   * same relative paths. On peers with `--tasks threads`, pass `path.resolve(name)` to native code and commands.
    */
   files?: readonly string[]
   /**
@@ -55,7 +56,7 @@ export function checkedRuntimeEnv(given: RuntimeEnvOptions = {}): Required<Runti
   let bytes = 0
   for (const [name, value] of Object.entries(envVars)) {
     if (!/^[^=\0]+$/.test(name)) throw refused('envVars', 'has a name that is empty or contains "=" or NUL')
-    if (value === undefined) throw refused(`envVars.${name}`, 'is undefined: set it, or leave it out')
+    if (value === undefined) continue
     if (typeof value !== 'string' || value.includes('\0'))
       throw refused(`envVars.${name}`, 'must be a string without NUL')
     bytes += Buffer.byteLength(name + value)
@@ -71,6 +72,13 @@ export function checkedRuntimeEnv(given: RuntimeEnvOptions = {}): Required<Runti
   }
   if (modules !== 'auto' && modules !== 'import') throw refused('modules', "must be 'auto' or 'import'")
   return { envVars: { ...envVars }, packages: [...packages], files: [...files], modules }
+}
+
+/** The variables that have a value. */
+export function sentVariables(envVars: RuntimeEnvOptions['envVars'] = {}): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(envVars).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  )
 }
 
 function refused(name: string, reason: string): ShoalError {

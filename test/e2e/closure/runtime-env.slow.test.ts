@@ -22,7 +22,7 @@ test('programs have isolated environment variables, and two that alternate reuse
   vi.stubEnv('SHOAL_TEST_RATE', 'not named')
   await using a = await connect({ SHOAL_TEST_RATE: '19' })
   await using b = await connect({ SHOAL_TEST_RATE: '7' })
-  await using plain = await connect({})
+  await using plain = await connect({ SHOAL_TEST_RATE: undefined })
   const first = [await seenBy(a), await seenBy(b)]
   expect(first.map(({ rate }) => rate)).toEqual(['19', '7'])
   expect([await seenBy(a), await seenBy(b)]).toEqual(first)

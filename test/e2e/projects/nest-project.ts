@@ -82,7 +82,7 @@ export const NEST_PROJECT = {
 
     async function main() {
       const app = await NestFactory.createApplicationContext(AppModule, { logger: false })
-      const result = await app.get(ReportService)[report]()
+      const result = await app.get(ReportService)[report]().catch(error => error.code)
       await app.get('MESH').close()
       console.log(JSON.stringify({ result, warnings }))
     }

@@ -53,10 +53,12 @@ describe('NestJS', () => {
     })
   })
 
-  test.each(['mesh', 'local'])('ConfigService warns of a variable until it is sent: %s', async where => {
-    const { warnings } = await report(`${where} tax`)
-    expect(warnings).toEqual([expect.stringContaining('TAX_RATE')])
-    expect(warnings[0]).not.toContain('nineteen')
+  test.each(['mesh', 'local'])('ConfigService needs its variable to be sent: %s', async where => {
+    expect(await report(`${where} tax`)).toEqual(
+      where === 'mesh'
+        ? { result: 'CLOSURE_REFUSED', warnings: [] }
+        : { result: 'nineteen', warnings: [expect.stringContaining('TAX_RATE')] },
+    )
     expect(await report(`${where} tax TAX_RATE`)).toEqual({ result: 'nineteen', warnings: [] })
   })
 })

@@ -30,6 +30,9 @@ export function runRequest(
   const { plan, planBytes } = job
   const tasks = withCacheLocations(job, effect, cache)
   const output = stage.sink.kind === 'shuffle' ? job.spec.shuffles[stage.sink.node]!.key : undefined
+  // Only workers need these names, and they have the plan.
+  const runtimeEnv = plan.runtimeEnv && { ...plan.runtimeEnv }
+  delete runtimeEnv?.unsent
   return {
     term,
     jobId: effect.jobId,
@@ -42,7 +45,7 @@ export function runRequest(
     tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, { cache, isFirst }) : tasks,
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
-    ...(plan.runtimeEnv === undefined ? {} : { runtimeEnv: plan.runtimeEnv }),
+    ...(runtimeEnv === undefined ? {} : { runtimeEnv }),
     ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
     ...(stage.sink.kind === 'result' ? saveOptions(job) : {}),
     ...(output === undefined ? {} : { output }),

@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/index.ts'
-import { processTimeZone, type Plan, type RuntimeEnv } from '../../../rdd/client.ts'
+import { processTimeZone, sentVariables, type Plan, type RuntimeEnv } from '../../../rdd/client.ts'
 import type { BundleUploader } from '../../packages/bundle-uploader.ts'
 
 /**
@@ -9,12 +9,14 @@ import type { BundleUploader } from '../../packages/bundle-uploader.ts'
 export class ProgramEnvironment {
   readonly #bundles: BundleUploader
   readonly #variables: Record<string, string>
+  readonly #absent: string[]
   /** Never reset, so that the program's jobs with packages continue to share their workers. */
   #leavesState = false
 
-  constructor(bundles: BundleUploader, variables: Readonly<Record<string, string>>) {
+  constructor(bundles: BundleUploader, envVars: Readonly<Record<string, string | undefined>>) {
     this.#bundles = bundles
-    this.#variables = variables
+    this.#variables = sentVariables(envVars)
+    this.#absent = Object.keys(envVars).filter(name => envVars[name] === undefined)
   }
 
   /** Uploads the packages and files that the plan needs. */
@@ -26,9 +28,17 @@ export class ProgramEnvironment {
     return {
       timeZone,
       ...(Object.keys(this.#variables).length > 0 && { variables: this.#variables }),
+      ...(this.#absent.length > 0 && { absent: this.#absent }),
+      ...((plan.closures.length > 0 || plan.classes !== undefined) && { unsent: this.#unsent() }),
       ...(bundle !== undefined && { bundle }),
       ...((leavesState || (this.#leavesState && bundle !== undefined)) && { program: session }),
     }
+  }
+
+  #unsent(): string[] {
+    return Object.keys(process.env).filter(
+      name => !Object.hasOwn(this.#variables, name) && !this.#absent.includes(name),
+    )
   }
 }
 

@@ -6,6 +6,7 @@ import {
   checkProgram,
   detachedDirectory,
   processTimeZone,
+  sentVariables,
   type Bundle,
   type ProgramFiles,
   type RuntimeEnvOptions,
@@ -61,7 +62,8 @@ export async function submitProgram(
     retries = 0,
     memoryBytes = RUNS.memoryBytes,
   } = submission
-  const { envVars: variables, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
+  const { envVars, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
+  const variables = sentVariables(envVars)
   const builder = new BundleBuilder(files, {
     ...named,
     cwd: process.cwd(),

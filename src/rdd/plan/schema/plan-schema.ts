@@ -327,6 +327,10 @@ export const runtimeEnv = z.object({
   variables: z.record(text, text).exactOptional(),
   /** Replaces `variables` in the stored plan of a detached job. The key is in the job's record. */
   encryptedVariables: bytes.exactOptional(),
+  /** The variables that tasks must not find, although their peer has them. */
+  absent: z.array(text).exactOptional(),
+  /** The names of the program's other variables. A task that reads one of them fails unless its peer has it. */
+  unsent: z.array(text).exactOptional(),
   bundle: bundle.exactOptional(),
   /** The session, if its tasks leave state in workers: own modules, or the result of a `setup`. */
   program: text.exactOptional(),

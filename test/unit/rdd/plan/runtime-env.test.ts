@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { decryptVariables, encryptVariables } from '../../../../src/node/jobs/encrypted-variables.ts'
 
@@ -30,8 +30,20 @@ test("local contexts that run at once do not see each other's values", async () 
   expect(process.env).not.toHaveProperty('SHOAL_TEST_RATE')
 })
 
+test('local tasks find a variable absent whose value is undefined', async () => {
+  vi.stubEnv('SHOAL_TEST_RATE', '19')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await using mesh = createLocal({ runtimeEnv: { envVars: { SHOAL_TEST_RATE: undefined } } })
+  expect(
+    await mesh
+      .range(1)
+      .map(() => process.env.SHOAL_TEST_RATE ?? 'absent')
+      .first(),
+  ).toBe('absent')
+  expect(process.env.SHOAL_TEST_RATE).toBe('19')
+})
+
 test.each([
-  [{ envVars: { TOKEN: undefined } }, 'runtimeEnv.envVars.TOKEN is undefined'],
   [{ envVars: { RATE: 19 } }, 'runtimeEnv.envVars.RATE must be a string'],
   [{ envVars: ['TOKEN'] }, 'runtimeEnv.envVars must be an object'],
   [{ envVars: { 'A=B': '' } }, 'contains "="'],
