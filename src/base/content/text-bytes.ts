@@ -7,7 +7,10 @@ import { decompressStream } from './decompress-stream.ts'
 export interface TextDecodingOptions {
   /** A `TextDecoder` label, such as 'windows-1252'. A byte-order mark overrides it. @default 'utf-8' */
   encoding?: string
-  /** Reject invalid bytes. @default false: they become U+FFFD, and the job warns once */
+  /**
+   * Rejects invalid bytes. Otherwise they become U+FFFD, and the job warns once.
+   * @default true for `csv` and `jsonLines`, and otherwise false
+   */
   strict?: boolean
 }
 

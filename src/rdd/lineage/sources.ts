@@ -8,7 +8,7 @@ import {
   type BadRecordOptions,
   type CorruptFileOptions,
 } from '../io/formats/bad-record-options.ts'
-import { commonTypes } from '../io/formats/csv/csv-files.ts'
+import { commonSchema } from '../io/formats/csv/csv-files.ts'
 import { csvOptionsFault, isInferring, type CsvOptions } from '../io/formats/csv/csv-options.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
 import { filenameFault } from '../io/formats/folder-columns.ts'
@@ -107,7 +107,10 @@ export function jsonLines(
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
   const omitsFolderColumns = options.folderColumns === undefined
-  const lines = { ...textFile(path, options, least, label), omitsFolderColumns }
+  const lines = {
+    ...textFile(path, { ...options, strict: options.strict ?? true }, least, label),
+    omitsFolderColumns,
+  }
   // Only the source knows the file and line of a record, so it parses them itself.
   const json = decimals === undefined ? {} : { decimals }
   const added = { ...(folderColumns && { folderColumns }), ...(filename !== false && { filename }) }
@@ -150,7 +153,7 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const { multiLine, encoding = 'utf-8' } = options
   const cuts = multiLine === true ? (['csv'] as const) : (['csv', 'lines'] as const)
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
-  const given = { ...options }
+  const given = { ...options, strict: options.strict ?? true }
   const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     omitsFolderColumns: given.folderColumns === undefined && (given.header === true || 'columns' in given),
@@ -158,8 +161,9 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
       const found = listed ?? (await resolve())
       if ((found.length < 2 && texts.length === 0) || !isInferring(given)) return { files: found }
       const inputs = found.map(file => requesterInput(file, resolver, abort))
-      const common = [...(await commonTypes(inputs, given)), ...texts.map(name => [name, 'string'])]
-      return { files: found, read: builtin('readCsv', [], [given, common]) }
+      const { types, evidence } = await commonSchema(inputs, given)
+      const common = [...types, ...texts.map(name => [name, 'string'])]
+      return { files: found, read: builtin('readCsv', [], [given, common, evidence]) }
     },
   })
   const inference = { declared: Object.keys(given.types ?? {}), withText }

@@ -77,9 +77,15 @@ export interface CsvReadOptions<Types = Schema>
   types?: Schema
   /** The character that begins a comment. @default none */
   comment?: string
-  /** The number of lines to skip at the end of each file, such as a total; at most 100. @default 0 */
+  /**
+   * The number of lines to skip at the end of each file; at most 100. Unless it is set, a last row such as `Total` with
+   * the sums of the rows above fails the query.
+   */
   skipFooter?: number
-  /** Skips rows of only delimiters. @default they are rows of NULL, with a warning */
+  /**
+   * Skips rows of only delimiters, and last columns that have neither a name nor values.
+   * @default true below a header, except in the `part-` files of a save
+   */
   skipEmpty?: boolean
   /** Fills records that have too few values with NULL. @default false */
   nullPadding?: boolean

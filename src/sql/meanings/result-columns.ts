@@ -12,6 +12,7 @@ import type { Column } from '../lineage/scope.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Query } from '../parser/tree.ts'
 import type { TableColumn } from '../sources/table-source.ts'
+import { ambiguityIn } from './ambiguous-texts.ts'
 import { passesDates } from './day-conversion.ts'
 import { withInstants } from './result-instants.ts'
 import type { TableSchemas } from './typed-lineage.ts'
@@ -50,6 +51,8 @@ export async function withMeanings(
     if (readsNumbers) type = withJsNumbers(type)
     if ((type.kind === 'text' || type.kind === 'json') && hasNoValues(lineage))
       type = { ...type, meaning: 'no-values' }
+    const ambiguous = ambiguityIn(value)
+    if (type.kind === 'text' && ambiguous !== undefined) type = { ...type, ambiguous }
     const feedWithoutKeys = containsKind(type, 'text') ? feedOf(value, tables) : undefined
     return {
       name: column.name,

@@ -4,7 +4,6 @@ import { textBytes } from '../../../base/content/text-bytes.ts'
 import { decompressStream } from '../../../base/content/decompress-stream.ts'
 import { decodeBatches } from '../../../rows/index.ts'
 import { BATCH_BYTES_MAX, HEADER_BYTES, MAGIC } from '../../../rows/codec/batch-format.ts'
-import type { CommonTypes, CsvOptions } from './csv/csv-options.ts'
 import { csvReader } from './csv/csv-reader.ts'
 import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
@@ -38,7 +37,7 @@ export const FILE_READERS: Record<string, BuiltinFactory> = {
     input =>
       fixedRecords(input, recordBytes),
   readObjects: (): FileReader => objects,
-  readCsv: (options: CsvOptions, common?: CommonTypes): FileReader => csvReader(options, common),
+  readCsv: csvReader,
   jsonOfLine,
   readParquet: (options: ParquetOptions, table?: TableRows): FileReader => parquetReader(options, table),
 }

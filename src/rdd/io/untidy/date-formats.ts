@@ -1,8 +1,9 @@
 const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*'
-const TIME = /(,?\s|T)\d\d?:\d\d(:\d\d)?(\.\d+)?(\s?[AP]M)?$/i
+const TIME = /(,?\s|T)\d\d?:\d\d(:\d\d)?(\.\d+)?(\s?[AP]M)?(Z|[+-]\d\d(?::?\d\d)?)?$/i
 const DATES: readonly [RegExp, (found: RegExpExecArray) => string[]][] = [
   [/^([0-3]?\d)([./-])([0-3]?\d)\2(\d{4})$/, numericFormats],
   [/^([0-3]?\d)([/-])([0-3]?\d)\2(\d\d)$/, numericFormats],
+  [/^[4-9]\d([/-])[01]\d\1[0-3]\d$/, ([, mark]) => [`%y${mark}%m${mark}%d`]],
   // With fewer digits, it is a version such as 1.2.10.
   [/^([0-3]\d)(\.)([01]\d)\2(\d\d)$/, numericFormats],
   [/^[12]\d{3}([./-])[01]?\d\1[0-3]?\d$/, ([, mark]) => [`%Y${mark}%m${mark}%d`]],
@@ -19,8 +20,11 @@ const DATES: readonly [RegExp, (found: RegExpExecArray) => string[]][] = [
  * full month names too. It does not check that the days exist.
  */
 export function dateFormatsOf(values: readonly string[]): string[] {
-  const all = values.map(formatsOf)
-  const common = (all[0] ?? []).filter(format => all.every(formats => formats.includes(format)))
+  let common = formatsOf(values[0] ?? '')
+  for (let at = 1; at < values.length && common.length > 0; at++) {
+    const own = formatsOf(values[at]!)
+    common = common.filter(format => own.includes(format))
+  }
   // Dates with dots begin with the day, unless a value proves otherwise.
   return common[0]?.startsWith('%d.') ? [common[0]] : common
 }
@@ -36,14 +40,17 @@ function formatsOf(value: string): string[] {
   return []
 }
 
-function timeFormat([, gap, seconds, fraction, half]: RegExpExecArray): string {
-  return `${gap}${half ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${fraction ? '.%f' : ''}${half?.replace(/[AP]M/i, '%p') ?? ''}`
+function timeFormat([, gap, seconds, fraction, half, zone]: RegExpExecArray): string {
+  return `${gap}${half ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${fraction ? '.%f' : ''}${half?.replace(/[AP]M/i, '%p') ?? ''}${zone ? '%z' : ''}`
 }
 
 function numericFormats([, first, mark, second, year]: RegExpExecArray): string[] {
   const dayFirst = Number(second) <= 12 ? [`%d${mark}%m`] : []
   const monthFirst = Number(first) <= 12 ? [`%m${mark}%d`] : []
-  return [...dayFirst, ...monthFirst].map(day => `${day}${mark}${yearOf(year)}`)
+  const mayBeYearFirst =
+    first!.length === 2 && year!.length === 2 && Number(year) <= 31 && Number(second) <= 12
+  const yearLast = [...dayFirst, ...monthFirst].map(day => `${day}${mark}${yearOf(year)}`)
+  return mayBeYearFirst ? [...yearLast, `%y${mark}%m${mark}%d`] : yearLast
 }
 
 function yearOf(digits = ''): string {

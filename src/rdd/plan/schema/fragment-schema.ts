@@ -64,7 +64,9 @@ export const valueCheck = z.object({
   mayRound: z.boolean().exactOptional(),
   /** The sample's timestamps have no zone, so one with `Z` fits only a query in UTC. */
   isWallClock: z.boolean().exactOptional(),
-  /** The user has declared `type`, so 007 fits an integer, and 1.5 only warns. */
+  /** A time with nanoseconds does not fit a type of microseconds. @default it is suspect */
+  refusesNanoseconds: z.boolean().exactOptional(),
+  /** The user has declared `type`, so 007 fits an integer. */
   isDeclared: z.boolean().exactOptional(),
 })
 
@@ -115,12 +117,22 @@ export const reading = z.object({
   checks: z.array(valueCheck).exactOptional(),
   /** With ignore_errors: a value that cannot be parsed drops its CSV record, and is NULL in JSON. */
   isLenient: z.boolean().exactOptional(),
-  /** CSV: whether to skip records that have only delimiters. @default they are rows of NULL, with a warning */
+  /** CSV: whether to skip records that have only NULL. */
   skipsEmptyRows: z.boolean().exactOptional(),
+  /** CSV: lines of nothing but delimiters and spaces are no records. */
+  skipsDelimiterLines: z.boolean().exactOptional(),
+  /** CSV: the spaces around values are padding. */
+  isPadded: z.boolean().exactOptional(),
+  /** CSV: lines may have delimiters after the last column. */
+  endsWithDelimiters: z.boolean().exactOptional(),
+  /** CSV: this many first lines of each file are emptied, because DuckDB would parse their quotes while it skips them. */
+  quotedTitleLines: count.exactOptional(),
   /** CSV with one column: a line of spaces is NULL. @default it is text */
   spacesAreNull: z.boolean().exactOptional(),
-  /** CSV: lines to skip at the end of each file. @default none, with a warning for a row of totals */
+  /** CSV: lines to skip at the end of each file. */
   footerLines: count.exactOptional(),
+  /** CSV: a last row with the sums of the others is an error. */
+  refusesTotal: z.boolean().exactOptional(),
   /** It comes from `mesh.read`, so messages spell options as JavaScript. */
   isFrame: z.boolean().exactOptional(),
   /** Drops the records that cannot be parsed, with a warning. */

@@ -40,7 +40,11 @@ export class LineText {
     if (first === undefined) return
     if (this.#isStrict) {
       const encoding = this.#decoder?.encoding ?? 'UTF-8'
-      throw badContent(this.#path, `a line is not in ${encoding}: ${JSON.stringify(first.slice(0, 80))}`)
+      throw badContent(
+        this.#path,
+        `a line is not in ${encoding}: ${JSON.stringify(first.slice(0, 80))}; name the file's encoding, as in ` +
+          `{ encoding: 'windows-1252' }, or replace such bytes with { strict: false }`,
+      )
     }
     this.#onMalformed(this.#path, malformed.length)
   }

@@ -1,3 +1,4 @@
+import { isSavedFile } from '../../../rdd/io/formats/csv/csv-structure.ts'
 import { loneHeaderWarning } from '../../../rdd/io/untidy/classifier.ts'
 import {
   BIGINT,
@@ -21,6 +22,7 @@ import {
 } from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DeclaredColumns, timeChecks } from '../inference/declared-columns.ts'
+import { givenIn } from '../inference/column-notations.ts'
 import { isTemporal } from '../inference/type-families.ts'
 import type { Dialect } from './csv-dialect.ts'
 import { declaredIn } from './declared-dialect.ts'
@@ -28,7 +30,6 @@ import { withSampleErrors, type InspectionContext, type InspectionResult } from 
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, type ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 import { checksBeside, columnWithText, type FileValue } from '../../duckdb/file-values.ts'
-import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 
 /** Files that begin with the same header. */
 export interface HeaderGroup extends Dialect {
@@ -70,7 +71,10 @@ export async function csvColumns(
   const common = await commonColumns(schemas, 'csv', options, database)
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
   const all = [...inferredColumns.values()].flat().filter(({ column }) => types.has(folded(column)))
-  adoptTypes(all, types)
+  for (const inferred of all) {
+    inferred.type = types.get(folded(inferred.column))!
+    if (isTemporal(inferred.type)) delete inferred.marks
+  }
   const verification = {
     format: 'csv',
     syntax,
@@ -78,6 +82,7 @@ export async function csvColumns(
     isLenient: options.isLenient,
     sampleRows: options.sampleRows,
     declared,
+    given: options.passed.has('auto_type_candidates') ? undefined : givenIn(options),
   } as const
   const [{ path, sample } = groups[0]!] = filled
   const typeWarnings = await withSampleErrors(
@@ -93,13 +98,8 @@ export async function csvColumns(
     type: types.get(folded(name)) ?? type,
   })
   const columns = common.columns.map(column => declared.withMeaning(typed(column)))
-  const hasText = [...all, ...declaredColumns].some(
-    ({ type, isEmpty }) => type.kind === 'text' && isEmpty !== true,
-  )
   const forms = groups.flatMap(group =>
-    [...group.warnings, ...formWarnings(group, inferredColumns.get(group) ?? [], hasText, syntax)].map(
-      text => `${group.path}: ${text}`,
-    ),
+    [...group.warnings, ...loneHeaderWarnings(group)].map(text => `${group.path}: ${text}`),
   )
   const readingsOf = (texts: readonly FileValue[]): Reading[] =>
     groups.map(group => {
@@ -137,6 +137,7 @@ function textSampleOf(group: HeaderGroup): TextSample {
   return {
     path: group.path,
     rows: reader('csv', [group.sample.path], [...group.options, ...group.headOptions, asText]),
+    isSaved: isSavedFile(group.path),
     isComplete: group.sample.isComplete,
     formats: group.formats,
     ...(group.columns.length > 1 && { delimiter: group.quoting.delimiter }),
@@ -171,7 +172,6 @@ function inferredColumnsOf(group: HeaderGroup, sample: TextSample, options: Read
   const declared = declaredIn(group.columns, options)
   return group.columns.flatMap(({ name, type }): InferredColumn[] => {
     if (declared.has(name) || hasNamedFormat(type, options)) return []
-    const format = localFormat(group, type)
     const isNumber = [BIGINT, DOUBLE, VARCHAR].some(each => isSameType(each, type))
     return [
       {
@@ -179,56 +179,16 @@ function inferredColumnsOf(group: HeaderGroup, sample: TextSample, options: Read
         column: name,
         path: [],
         type,
-        ...(format && { format }),
         ...(isNumber && marks && { marks }),
       },
     ]
   })
 }
 
-/** Applies the table's types. A column that was empty also gets the date format of the other files. */
-function adoptTypes(inferredColumns: readonly InferredColumn[], types: ReadonlyMap<string, DataType>): void {
-  for (const [name, alike] of Map.groupBy(inferredColumns, ({ column }) => folded(column))) {
-    const type = types.get(name)!
-    const format = alike.find(inferred => inferred.format !== undefined)?.format
-    const isTime = isTemporal(type)
-    for (const inferred of alike) {
-      if (isTime) delete inferred.marks
-      if (!isTime) delete inferred.format
-      else if (inferred.type.kind === 'text' && format !== undefined) inferred.format = format
-      inferred.type = type
-    }
-  }
-}
-
-function formWarnings(
-  group: HeaderGroup,
-  inferredColumns: readonly InferredColumn[],
-  hasText: boolean,
-  syntax: ReaderSyntax,
-): string[] {
-  const { columns, quoting, isSpaced, hasHeader, sample, headLines } = group
+function loneHeaderWarnings({ columns, hasHeader, sample, headLines }: HeaderGroup): string[] {
   const isOnlyHeader = hasHeader && sample.isComplete && sample.lines <= headLines
-  const ofHeader = isOnlyHeader ? loneHeaderWarning(columns.map(column => column.name)) : undefined
-  const warnings = ofHeader === undefined ? [] : [ofHeader]
-  const { name } = columns.at(-1)!
-  const dropping = syntax.isFrame ? `drop('${name}')` : `SELECT * EXCLUDE (${name})`
-  if (
-    hasHeader &&
-    /^column\d+$/.test(name) &&
-    inferredColumns.some(inferred => inferred.column === name && inferred.isEmpty)
-  )
-    warnings.push(
-      `its lines end with a delimiter, which makes an empty column "${name}"; ${dropping} leaves it out, ` +
-        `and ${syntax.call('csv', { types: { [name]: 'VARCHAR' } })} keeps it without this warning`,
-    )
-  if (isSpaced && hasText)
-    warnings.push(
-      `it has a space after each delimiter, which stays at the start of texts; ` +
-        `${syntax.call('csv', { delimiter: `${quoting.delimiter} ` })} ` +
-        `leaves it out, and ${syntax.options({ delimiter: quoting.delimiter })} keeps it without this warning`,
-    )
-  return warnings
+  const warning = isOnlyHeader ? loneHeaderWarning(columns.map(column => column.name)) : undefined
+  return warning === undefined ? [] : [warning]
 }
 
 /** With %Y in a user's format, 25/03/24 would be read as the year 24. */
@@ -258,22 +218,22 @@ function readingOf(
   checks: TypedCheck[],
   options: ReaderOptions,
 ): Reading {
-  const { isLenient, skipsEmptyRows, footerLines, syntax, dropsMalformed } = options
+  const { isLenient, footerLines, skipsEmptyRows, syntax, dropsMalformed } = options
   const unselected = dropsMalformed ? outsideSchema(columns, options) : []
   const asText = new Set([...unselected, ...checks.map(({ column }) => column)])
   const read = columns.map(({ name, type }) => ({ name, type: asText.has(name) ? VARCHAR : type }))
   return {
+    ...group.form,
     names: columns.map(({ name }) => name),
     options: [...group.options, columnsOption(read)],
     ...(syntax.isFrame && { isFrame: true, dropsMalformed }),
     headOptions: group.headOptions,
-    quoting: group.quoting,
-    headLines: group.headLines,
     checks: checks.filter(({ column }) => !unselected.includes(column)).map(printCheck),
     isLenient,
     ...(columns.length === 1 && columns[0]!.type.kind !== 'text' && { spacesAreNull: true }),
     ...(skipsEmptyRows !== undefined && { skipsEmptyRows }),
     ...(footerLines !== undefined && { footerLines }),
+    ...(footerLines === undefined && !isSavedFile(group.path) && { refusesTotal: true }),
   }
 }
 

@@ -1,18 +1,14 @@
-import { createReadStream } from 'node:fs'
-import { text } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { hasCode } from '../../../base/errors.ts'
-import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
+import { VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { parseColumns } from '../../../rows/types/duckdb-types.ts'
-import { literal, reader } from '../../duckdb/sql-text.ts'
+import { columnsOption, literal, reader } from '../../duckdb/sql-text.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
-import { hasDates, withCheckedHeader } from './csv-header.ts'
 import { openQuoteAdvice } from '../files/file-errors.ts'
 import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
 import { DATE_OPTIONS, passedOn, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
-import { checkColumnCount } from '../files/record-limits.ts'
 import type { Sample } from '../files/text-sample.ts'
 import { STRAY_QUOTE_ADVICE } from './dropped-records.ts'
+import { DELIMITER_OPTIONS, type FileStructure } from './file-structure.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 
 /** The dialect of a CSV file, fully specified so that all its blocks are parsed alike. */
@@ -21,204 +17,136 @@ export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions
   /** Lines before the first record. */
   headLines: number
   hasHeader: boolean
-  /** The sniffed formats of DATE and TIMESTAMP. */
+  /** The formats by which DuckDB's reader parses DATE and TIMESTAMP: those that the user names, or ISO 8601. */
   formats: ReadonlyMap<DataType['kind'], string>
-  /** A space follows each delimiter. */
-  isSpaced: boolean
+  form: FileStructure['form']
   warnings: string[]
 }
 
-type Sniffed = [
-  delimiter: string,
-  quote: string,
-  escape: string,
-  comment: string,
-  skip: number,
-  header: boolean,
-  columns: { name: string; type: string }[],
-  date: string | null,
-  timestamp: string | null,
-]
+type Quoting = Dialect['quoting']
+type Sniffed = [columns: { name: string; type: string }[], date: string | null, timestamp: string | null]
 
-const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
-/** How much of a sample is searched for too many columns: two lines of the default maximum size. */
-const COUNTED_BYTES = 4_000_000
 /** The sniffer would also try HUGEINT and BIGNUM, but `verifyTypes` chooses the type of long integers. */
 const CANDIDATES = `auto_type_candidates = ['BOOLEAN', 'TIME', 'DATE', 'TIMESTAMP', 'TIMESTAMPTZ', 'BIGINT', 'DOUBLE', 'VARCHAR']`
-/** Options that the sniffer's result already reflects. */
+/** Options that the structure of a file already reflects. */
+const STRUCTURAL = [...DELIMITER_OPTIONS, 'quote', 'escape', 'skip', 'header', 'auto_detect']
+/** Options that the sniffer's result reflects as well. */
 const SETTLED = [
+  ...STRUCTURAL,
   'columns',
-  ...DELIMITER_OPTIONS,
-  'quote',
-  'escape',
-  'comment',
-  'skip',
-  'header',
   'names',
   'column_names',
   ...DATE_OPTIONS,
   ...TIMESTAMP_OPTIONS,
-  'auto_detect',
   'all_varchar',
   'auto_type_candidates',
   'normalize_names',
 ]
 
-/**
- * Runs DuckDB's sniffer, but rejects its fallbacks for ragged files: skipping lines, or reading a single column. @param
- * head The start of the file.
- */
+/** Has DuckDB's sniffer name the columns and propose their types. It is told the structure, and so guesses none. */
 export async function sniffDialect(
   path: string,
-  head: string,
-  sampled: Sample,
+  structure: FileStructure,
+  sample: Sample,
   context: InspectionContext,
 ): Promise<Dialect> {
-  const sample = sampled.path
+  const { options } = context
+  const { syntax } = options
+  const { form, headLines } = structure
+  const hasHeader = structure.header === 'yes'
+  const headOptions = [`header = ${hasHeader}`, `skip = ${structure.skip}`]
+  const [quoting, [seen, date, timestamp]] = await withSampleErrors(
+    'csv',
+    syntax,
+    path,
+    sample.path,
+    sniff(path, form, headOptions, sample, context),
+  )
+  // The notation of other dates is inferred from their text.
+  const formats = new Map<DataType['kind'], string>()
+  const guessed = new Set<DataType['kind']>()
+  for (const [kind, format] of [
+    ['date', date],
+    ['timestamp', timestamp],
+  ] as const)
+    if (format !== null && (options.formats[kind] !== undefined || format === '%Y-%m-%d'))
+      formats.set(kind, format)
+    else if (format !== null && !options.passed.has('columns')) guessed.add(kind)
+  const doubt =
+    `its first line is read as a record, but may be a header; say so with ` +
+    `${syntax.call('csv', { header: true })}, or ${syntax.options({ header: false })}`
+  return {
+    columns: parseColumns(seen).map(({ name, type }) => ({
+      name,
+      type: guessed.has(type.kind) ? VARCHAR : type,
+    })),
+    headLines,
+    hasHeader,
+    formats,
+    form: { ...form, quoting },
+    warnings: structure.header === 'maybe' ? [doubt] : [],
+    quoting,
+    headOptions,
+    options: [
+      'auto_detect = false',
+      ...quotingOptions(quoting, context),
+      ...Array.from(formats, ([kind, format]) => `${kind}format = ${literal(format)}`),
+      ...passedOn(options, SETTLED),
+    ],
+  }
+}
+
+function quotingOptions({ delimiter, quote, escape }: Quoting, { options }: InspectionContext): string[] {
+  const given = Object.entries({ delim: delimiter, quote, escape }).map(
+    ([name, text]) => `${name} = ${literal(text)}`,
+  )
+  return options.passed.has('comment') ? given : [...given, `comment = ''`]
+}
+
+/** Reads the sample with standard quotes, or else as Spark escapes them, or else with quotes as text. */
+async function sniff(
+  path: string,
+  { quoting, names }: FileStructure['form'],
+  headOptions: readonly string[],
+  sample: Sample,
+  context: InspectionContext,
+): Promise<[Quoting, Sniffed]> {
   const { database, options } = context
-  const { passed, syntax } = options
-  const sniffWith = (defaults: Record<string, string>): Promise<Dialect> =>
-    sniffDialect(path, head, sampled, {
-      ...context,
-      options: { ...options, passed: new Map([...Object.entries(defaults), ...passed]) },
-    })
-  // Excel names the delimiter in a line of its own.
-  const named = /^sep=(.)\n/.exec(head)?.[1]
-  if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
-    return await sniffWith({ delim: literal(named), skip: '1' })
-  checkColumnCount(path, await leastColumns(sample, passed), 'read it with csv() as an RDD')
-  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...(passed.has('auto_type_candidates') ? [] : [CANDIDATES]), ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
-  const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows::INTEGER, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
-  const lines = head.split('\n')
-  const skipped = Number(passed.get('skip')) || 0
-  const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
-  const usual = /[,;\t|]/.exec(firstLine)?.[0]
-  const asked = database.rows<Sniffed>(sql).catch((error: unknown) => {
-    const hasNoDialect = error instanceof DuckError && error.reason.includes('Error when sniffing')
-    if (!hasNoDialect || !options.dropsMalformed || !sampled.marks.has('"')) throw error
+  const { passed, syntax, dropsMalformed } = options
+  const hasQuotes = sample.marks.has('"')
+  const mayEscape = hasQuotes && sample.marks.has('\\') && !passed.has('escape')
+  // Without quoting, a truncated file would keep its quotes, and good records with quoted delimiters would be dropped.
+  const mayBeText = hasQuotes && !passed.has('quote') && !sample.hasOpenQuote && !dropsMalformed
+  const candidates = [
+    quoting,
+    ...(mayEscape ? [{ ...quoting, escape: '\\' }] : []),
+    ...(mayBeText ? [{ ...quoting, quote: '', escape: '' }] : []),
+  ]
+  const fixed = ['sample_size = -1', 'force_match = false', ...headOptions, ...passedOn(options, STRUCTURAL)]
+  if (!passed.has('auto_type_candidates')) fixed.push(CANDIDATES)
+  let failure: DuckError | undefined
+  for (const each of candidates) {
+    const sniffing = `sniff_csv(${[literal(sample.path), ...quotingOptions(each, context), ...fixed].join(', ')})`
+    try {
+      const [sniffed] = await database.rows<Sniffed>(
+        `SELECT "Columns", DateFormat, TimestampFormat FROM ${sniffing}`,
+      )
+      return [each, sniffed!]
+    } catch (error) {
+      if (!(error instanceof DuckError && error.reason.includes('Error when sniffing'))) throw error
+      failure ??= error
+    }
+  }
+  if (dropsMalformed && hasQuotes)
     throw badContent(
       path,
       `its form cannot be detected, perhaps because of its quotes; { quote: '' } reads them as text, and ${STRAY_QUOTE_ADVICE}`,
     )
-  })
-  const [sniffed] = await withSampleErrors('csv', syntax, path, sample, asked)
-  const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, seenColumns, date, timestamp] =
-    sniffed!
-  const columns = parseColumns(seenColumns)
-  const comment = seenComment.replace('(empty)', '')
-  // A record may begin with # as well, so only the lines above the header are taken for comments.
-  if (comment !== '' && !passed.has('comment'))
-    return await sniffWith({
-      comment: `''`,
-      skip: String(
-        Math.max(
-          0,
-          lines.findIndex(line => !line.startsWith(comment)),
-        ),
-      ),
-    })
-  const hasDelimiter = DELIMITER_OPTIONS.some(name => passed.has(name))
-  // The sniffer may cut records at their decimal commas.
-  if (
-    !hasDelimiter &&
-    delimiter === options.marks?.decimal &&
-    usual !== undefined &&
-    usual !== delimiter &&
-    skip > skipped
-  )
-    return await sniffWith({ delim: literal(usual) })
-  const isRecord = (line: string): boolean => line.includes(delimiter) && !line.startsWith('#')
-  const skipsRecords = !passed.has('skip') && lines.slice(0, skip).some(isRecord)
-  const isUncut =
-    columns.length === 1 &&
-    usual !== undefined &&
-    ![...DELIMITER_OPTIONS, 'columns'].some(name => passed.has(name))
-  if (skipsRecords || isUncut) {
-    // A strict read with the first line's column count fails at the ragged line.
-    const plain = usual ?? delimiter
-    const fields = firstLine.split(plain).map((_, index) => `c${index}: 'VARCHAR'`)
-    const strictly = [
-      'auto_detect = false',
-      `skip = ${skipped}`,
-      `delim = ${literal(plain)}`,
-      `columns = {${fields.join(', ')}}`,
-    ]
-    await withSampleErrors(
-      'csv',
-      syntax,
-      path,
-      sample,
-      database.run(`SELECT count(COLUMNS(*)) FROM ${reader('csv', [sample], strictly)}`),
-    )
-    throw badContent(
-      path,
-      `its lines have different numbers of values; name its form with ${syntax.call('csv', { delimiter: plain, skip: 0 })}`,
-    )
-  }
-  // The first quote of a file may come after its sample.
-  const quote = seenQuote.replace('(empty)', passed.has('quote') || /(?:^|[,;\t|])"/m.test(head) ? '' : '"')
-  // The sniffer gives up quoting for one stray quote, and the good records with quoted delimiters would be dropped.
-  if (quote === '' && options.dropsMalformed && !passed.has('quote')) return await sniffWith({ quote: `'"'` })
-  // It also does so for a truncated file, whose values would all keep their quotes.
-  if (quote === '' && sampled.hasOpenQuote && !passed.has('quote'))
-    return await sniffWith({ quote: `'"'` }).catch((error: unknown) => {
-      if (!hasCode(error, 'BAD_CONTENT')) throw error
-      throw badContent(path, `a quote is never closed; ${openQuoteAdvice(syntax)}`)
-    })
-  const escape = seenEscape.replace('(empty)', passed.has('escape') ? '' : quote)
-  const settings = { delim: delimiter, quote, escape, comment, dateformat: date, timestampformat: timestamp }
-  const header = lines.findIndex(
-    (line, index) => index >= skip && line !== '' && !(comment !== '' && line.startsWith(comment)),
-  )
-  // With `columns`, the sniffer takes a first record for a header if its dates are not ISO 8601.
-  const guessesHeader = hasHeader && passed.has('columns') && !passed.has('header')
-  if (guessesHeader && hasDates(lines[header] ?? '', delimiter, columns))
-    return await sniffWith({ header: 'false' })
-  const formats = new Map<DataType['kind'], string>()
-  if (date !== null) formats.set('date', date)
-  if (timestamp !== null) formats.set('timestamp', timestamp)
-  const dialect: Dialect = {
-    columns,
-    headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
-    hasHeader,
-    formats,
-    isSpaced:
-      columns.length > 1 &&
-      !hasDelimiter &&
-      lines.slice(skip, skip + 2).every(line => line.split(`${delimiter} `).length >= columns.length),
-    warnings: [],
-    quoting: { delimiter, quote, escape },
-    headOptions: [`header = ${hasHeader}`, `skip = ${skip}`],
-    options: [
-      'auto_detect = false',
-      ...Object.entries(settings).flatMap(([name, value]) =>
-        value === null ? [] : [`${name} = ${literal(value)}`],
-      ),
-      ...passedOn(options, SETTLED),
-    ],
-  }
-  if (['columns', 'names', 'column_names'].some(name => passed.has(name))) return dialect
-  const given = { delimiter: hasDelimiter, skip: passed.has('skip'), header: passed.has('header') }
-  return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, syntax, sniffWith)
-}
-
-/** The values in the longest of the first lines, by whichever of its delimiters gives the fewest. */
-async function leastColumns(sample: string, passed: ReadonlyMap<string, string>): Promise<number> {
-  const given = DELIMITER_OPTIONS.flatMap(name => passed.get(name)?.slice(1, -1).replace('\\t', '\t') || [])
-  const lines = (await text(createReadStream(sample, { end: COUNTED_BYTES }))).split('\n', 30)
-  const longest = lines.reduce((most, line) => (line.length > most.length ? line : most))
-  // The last quote may be closed on a later line.
-  const unquoted = longest.replaceAll(/"[^"]*"?/g, '')
-  const counts = (given.length > 0 ? given : [',', ';', '\t', '|']).map(each => unquoted.split(each).length)
-  return counts.some(count => count > 1) ? Math.min(...counts.filter(count => count > 1)) : 1
-}
-
-/**
- * Rules out quote and comment characters that never occur, because the sniffer reads the whole sample for each
- * candidate dialect.
- */
-function unusedMarks({ marks }: Sample, passed: ReadonlyMap<string, string>): string[] {
-  const mayQuote = marks.values().some(mark => mark !== '#') || passed.has('quote') || passed.has('escape')
-  const mayComment = marks.has('#') || passed.has('comment')
-  return [...(mayQuote ? [] : [`quote = ''`, `escape = ''`]), ...(mayComment ? [] : [`comment = ''`])]
+  if (sample.hasOpenQuote) throw badContent(path, `a quote is never closed; ${openQuoteAdvice(syntax)}`)
+  // Unlike the sniffer, a reader names the line that does not fit.
+  const columns = columnsOption(names.map((_, at) => ({ name: `c${at}`, type: VARCHAR })))
+  const strictly = ['auto_detect = false', ...headOptions, ...quotingOptions(quoting, context), columns]
+  if (!passed.has('comment'))
+    await database.run(`SELECT count(COLUMNS(*)) FROM ${reader('csv', [sample.path], strictly)}`)
+  throw failure
 }

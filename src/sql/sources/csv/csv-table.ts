@@ -1,7 +1,9 @@
 import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
+import { isSavedFile } from '../../../rdd/io/formats/csv/csv-structure.ts'
 import type { InputSplit } from '../../planner/steps/relation.ts'
 import { csvColumns, type HeaderGroup } from './csv-columns.ts'
+import { structureOf } from './file-structure.ts'
 import { checkDeclaredNames, declaredDialect } from './declared-dialect.ts'
 import {
   blockSplits,
@@ -15,10 +17,8 @@ import { HEAD_BYTES, headOf, sampleOf } from '../files/text-sample.ts'
 
 /** How much of each file is retained after its first line, until the files are grouped by header. */
 const RETAINED_HEAD_CHARS = 8_192
-/** The sample size for finding the header. */
-const HEADER_ROWS = 100
 
-/** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
+/** Infers once for all files that have the same header, so that all tasks read by the same rules and types. */
 export async function csvTable(context: InspectionContext): Promise<InspectionResult | undefined> {
   const { files, options } = context
   const heads = await inspectEach(context, HEAD_BYTES, async file => {
@@ -39,7 +39,7 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
     if (!hasCode(error, 'BAD_CONTENT')) throw error
     // The fault may be in any file of a sample. The task that reads that file names it.
     for (const group of groups) {
-      const wanted = { format: 'csv', headBytes: 0, rows: options.sampleRows } as const
+      const wanted = { format: 'csv', form: group.form, rows: options.sampleRows } as const
       group.sample = { ...(await sampleOf([files[group.files[0]!]!], context, wanted)), isComplete: false }
     }
     return await csvColumns(groups, context)
@@ -81,37 +81,31 @@ async function groupOfFirst(
   context: InspectionContext,
 ): Promise<HeaderGroup> {
   const first = left[0]!
-  const { path } = context.files[first]!
-  const sniff = async (
-    files: number[],
-    headBytes: number,
-    rows = context.options.sampleRows,
-  ): Promise<HeaderGroup> => {
+  const file = context.files[first]!
+  const structure = await structureOf(file, context)
+  const sniff = async (files: number[]): Promise<HeaderGroup> => {
     const sample = await sampleOf(
       files.map(index => context.files[index]!),
       context,
-      { format: 'csv', headBytes, rows },
+      { format: 'csv', form: structure.form, rows: context.options.sampleRows },
     )
-    return { ...(await declaredDialect(path, heads[first]!, sample, context)), path, sample, files }
-  }
-  const sniffAlike = async ({ headLines }: HeaderGroup): Promise<HeaderGroup> => {
-    const headerOf = (index: number): string =>
-      heads[index]!.split('\n', headLines)
-        .map(line => `${line}\n`)
-        .join('')
-    const header = headerOf(first)
-    const files = left.filter(index => headerOf(index) === header)
-    try {
-      return await sniff(files, header.length)
-    } catch (error) {
-      if (!hasCode(error, 'BAD_CONTENT')) throw error
-      // If a later file is malformed, the task that reads it reports the file and line.
-      const alone = await sniff([first], 0)
-      return { ...alone, files, sample: { ...alone.sample, isComplete: false } }
+    return {
+      ...(await declaredDialect(file.path, structure, sample, context)),
+      path: file.path,
+      sample,
+      files,
     }
   }
-  if (left.length === 1) return await sniff([first], 0)
-  const preview = await sniff([first], 0, HEADER_ROWS)
-  const group = await sniffAlike(preview)
-  return group.headLines === preview.headLines ? group : await sniffAlike(group)
+  const keyOf = (index: number): string =>
+    JSON.stringify([heads[index]!.split('\n', structure.headLines), isSavedFile(context.files[index]!.path)])
+  const key = keyOf(first)
+  const files = left.filter(index => keyOf(index) === key)
+  try {
+    return await sniff(files)
+  } catch (error) {
+    if (files.length === 1 || !hasCode(error, 'BAD_CONTENT')) throw error
+    // If a later file is malformed, the task that reads it reports the file and line.
+    const alone = await sniff([first])
+    return { ...alone, files, sample: { ...alone.sample, isComplete: false } }
+  }
 }

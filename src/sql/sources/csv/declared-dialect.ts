@@ -8,11 +8,12 @@ import type { InspectionContext } from '../files/file-inspection.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 import { sniffDialect, type Dialect } from './csv-dialect.ts'
+import type { FileStructure } from './file-structure.ts'
 
-/** Sniffs a file as if no type were declared, so that titles and headers are found alike, and then applies the types. */
+/** Sniffs a file as if no type were declared, and then applies the types. */
 export async function declaredDialect(
   path: string,
-  head: string,
+  structure: FileStructure,
   sample: Sample,
   context: InspectionContext,
 ): Promise<Dialect> {
@@ -20,12 +21,12 @@ export async function declaredDialect(
   const sniffAs = (columns: readonly TypedColumn[]): Promise<Dialect> => {
     const asText = `{${columns.map(({ name }) => `${literal(name)}: 'VARCHAR'`).join(', ')}}`
     const passed = new Map(options.passed).set('columns', asText)
-    return sniffDialect(path, head, sample, { ...context, options: { ...options, passed } })
+    return sniffDialect(path, structure, sample, { ...context, options: { ...options, passed } })
   }
   const sniff = async (): Promise<Dialect> => {
     const { declared, hasHeader } = options
     if (declared?.option !== 'schema' || hasHeader !== false)
-      return await sniffDialect(path, head, sample, context)
+      return await sniffDialect(path, structure, sample, context)
     // The schema names the columns. A file may or may not repeat those that its path gives.
     const constants = constantNames(path, options)
     const stored = declared.columns.filter(({ name }) => !constants.has(folded(name)))

@@ -4,8 +4,8 @@ import { hasCode } from '../../../base/errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { cleanText, isClean } from '../files/clean-text.ts'
 import { JOINED, type Joiner, type Part } from '../files/joined-files.ts'
-import { OddRows } from '../files/odd-rows.ts'
 import { readsJsonLines, RecordLimits } from '../files/record-limits.ts'
+import { refuseTotalRow } from '../files/total-row.ts'
 
 /**
  * Concatenates small text files, but only if DuckDB is certain to parse the same records as from the separate files.
@@ -53,9 +53,7 @@ export function textJoiner(scan: Scan, reading: Reading): Joiner<Part> {
       if (text === undefined) return undefined
       const content = Buffer.from(text.buffer, text.byteOffset, text.length)
       new RecordLimits(each.file.path, scan.format, reading).check(content)
-      const odd = new OddRows(each, reading)
-      if (odd.hasEmptyRow(content, true)) odd.warnOfEmptyRows()
-      odd.warnOfTotals(content)
+      await refuseTotalRow(each, scan, content)
       // DuckDB drops a second byte-order mark, but only where its input begins.
       const headBytes = isJoinable && utf8BomBytes(content) === 0 ? headBytesOf(content, reading) : undefined
       return { content, common: headBytes === undefined ? undefined : content.subarray(0, headBytes) }
@@ -76,7 +74,7 @@ async function textOf(
   reading: Reading,
 ): Promise<Uint8Array | undefined> {
   const { footerLines = 0 } = reading
-  if (footerLines === 0 && isClean(stored, scan.encoding)) return stored
+  if (footerLines === 0 && isClean(stored, scan.encoding, reading)) return stored
   try {
     return await collect(cleanText(path, bodyOf(stored), scan, reading, footerLines), JOINED.bytes)
   } catch (error) {

@@ -39,6 +39,7 @@ function csvAdvice(syntax: ReaderSyntax): Advice {
       /Number of Columns|sniffing/,
       `name its form with ${syntax.call('csv', { delimiter: ',', skip: 0, comment: '#' })}; ` +
         `${syntax.options({ nullPadding: true })} fills short records, ` +
+        `${syntax.options({ skipEmpty: false })} keeps a last column without a name, ` +
         `${dropping} leaves bad ones out, and ${syntax.options({ skipFooter: 1 })} the last line`,
     ],
   ]

@@ -7,10 +7,10 @@ import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import { skipsRows, type Scan, type ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
 import type { StoredBlock } from '../../../rdd/plan/stored-file.ts'
-import { cleanText, mayHaveSpaceLine } from './clean-text.ts'
+import { blankOf, cleanText, isUntidy, mayHaveBlankLine } from './clean-text.ts'
 import { checkFreeSpace, spareBytesIn } from '../../duckdb/disk-space.ts'
 import { isOvercommitted, type FragmentHost } from '../../duckdb/fragment-host.ts'
-import { OddRows } from './odd-rows.ts'
+import { refuseTotalRow } from './total-row.ts'
 import { RecordLimits } from './record-limits.ts'
 import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
 import { firstPages } from '../../../rdd/io/formats/parquet/rewrite/first-pages.ts'
@@ -110,6 +110,7 @@ function footerKey({ blocks, footer }: ScannedFile): string {
 /** Stages text decompressed, in UTF-8, and with uniform line endings. */
 export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   await linkOrCopyText(staging, scan)
+  await refuseTotalRow(staging, scan, staging.path)
   if (scan.format !== 'json' || !scan.readings[staging.file.reading]!.dropsMalformed) return
   checkFreeSpace(statSync(staging.path).size, dirname(staging.path), staging.host)
   const dropped = await dropMalformedLines(staging.path)
@@ -119,7 +120,7 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
 async function linkOrCopyText(staging: Staging, scan: Scan): Promise<void> {
   const { host, file, range, signal } = staging
   const reading = scan.readings[file.reading]!
-  const odd = new OddRows(staging, reading)
+  const blank = blankOf(reading)
   const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
   const newLimits = (): RecordLimits => new RecordLimits(file.path, scan.format, reading, range.start)
   let limits = newLimits()
@@ -127,21 +128,19 @@ async function linkOrCopyText(staging: Staging, scan: Scan): Promise<void> {
     limits.check(chunk)
     return (
       !(isFirst && (isUnsplittable(chunk) || utf8BomBytes(chunk) > 0)) &&
-      !(scan.format === 'csv' && mayHaveSpaceLine(chunk)) &&
-      !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
-      !odd.hasEmptyRow(chunk, isFirst)
+      !(scan.format === 'csv' && mayHaveBlankLine(chunk, blank)) &&
+      !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN)
     )
   }
-  const mayLink = scan.encoding === 'utf-8' && footerLines === 0
+  const mayLink = scan.encoding === 'utf-8' && footerLines === 0 && !isUntidy(reading)
   if (
     mayLink &&
     (await linked(staging, blockAt(file, range), {
-      name: `${limits.key} ${odd.headLines} ${odd.emptyRow}`,
+      name: `${limits.key} ${blank}`,
       fits: isPlain,
     }))
   ) {
     host.countRead(range.end - range.start)
-    odd.warnOfTotals(staging.path)
     return
   }
   const chunks = cleanText(
@@ -150,24 +149,21 @@ async function linkOrCopyText(staging: Staging, scan: Scan): Promise<void> {
     scan,
     reading,
     footerLines,
+    range.start,
   )
   limits = newLimits()
   let uncheckedBytes = 0
-  let isFirst = true
   // Create exclusively: an existing path could be a hard link to a block.
   writeFileSync(staging.path, '', { flag: 'wx' })
   for await (const chunk of chunks) {
     signal.throwIfAborted()
     limits.check(chunk)
-    if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
-    isFirst = false
     appendFileSync(staging.path, chunk)
     uncheckedBytes += chunk.length
     if (uncheckedBytes < CHECKED_BYTES) continue
     checkFreeSpace(CHECKED_BYTES, dirname(staging.path), host)
     uncheckedBytes = 0
   }
-  odd.warnOfTotals(staging.path)
 }
 
 /** The block that has exactly this range. */

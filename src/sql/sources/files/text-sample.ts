@@ -1,16 +1,7 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs'
-import { pipe } from 'it-pipe'
-import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
-import { textBytes } from '../../../base/content/text-bytes.ts'
-import {
-  cleanText,
-  countLines,
-  isClean,
-  quotesOf,
-  withEmptiedSpaceLines,
-  withoutFooter,
-  withPlainLineEnds,
-} from './clean-text.ts'
+import type { CsvQuotes } from '../../../base/content/csv-quotes.ts'
+import { afterLines } from './untidy-text.ts'
+import { cleanText, countLines, isClean, quotesOf, type TextForm } from './clean-text.ts'
 import type { ByteSource } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
@@ -18,7 +9,7 @@ import { prefetched, type InspectionContext, type InspectedFile } from './file-i
 import { passedOn } from './reader-options.ts'
 import { RecordLimits } from './record-limits.ts'
 
-/** Fetches the first records of text files, from which DuckDB infers the dialect and types. */
+/** Fetches the first records of text files, from which their columns and types are inferred. */
 
 const NEWLINE = 0x0a
 /** Ranges grow exponentially, to limit over-fetching. */
@@ -27,11 +18,13 @@ export const HEAD_BYTES = 16 * 1024
 /** Long records end a sample early, unless all rows are asked for. */
 const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
 
+const FIRST_LINES_BYTES = 2 ** 20
+
 /** Once the sample is full, the heads of up to this many other files are still added. */
 const EXTRA_HEADS = { files: 32, bytes: 8 * 1024 } as const
 
-/** The quote, escape and comment characters that DuckDB's sniffer tries. */
-const CSV_MARKS = ['"', "'", '\\', '#']
+/** The characters that decide how a CSV file quotes its values. */
+const CSV_MARKS = ['"', '\\']
 
 export interface Sample {
   path: string
@@ -40,14 +33,14 @@ export interface Sample {
   isComplete: boolean
   /** The `CSV_MARKS` that occur in the sample. */
   marks: Set<string>
-  /** By standard CSV quoting, one of the files ends inside a quoted value. */
+  /** One of the files ends inside a quoted value. */
   hasOpenQuote: boolean
 }
 
 interface SampleOptions {
   format: 'csv' | 'json'
-  /** The length of the header, which each file has but the sample includes only once. */
-  headBytes: number
+  /** CSV only. The sample has the lines above the first record only once. */
+  form?: TextForm & Pick<Reading, 'headLines'>
   rows: number
   /** JSON only: each line is a record. */
   isLines?: boolean
@@ -67,11 +60,15 @@ function textOf(
   format: 'csv' | 'json',
   encoding: string,
   footerLines = 0,
+  form: TextForm = { names: [] },
 ): AsyncIterable<Uint8Array> {
-  const text = textBytes(file.path, inRanges(file), { encoding, strict: true })
-  return format === 'csv'
-    ? pipe(text, withPlainLineEnds, withEmptiedSpaceLines, lines => withoutFooter(lines, footerLines))
-    : text
+  return cleanText(
+    file.path,
+    inRanges(file),
+    { format, encoding },
+    { ...form, spacesAreNull: true },
+    footerLines,
+  )
 }
 
 /** At least the first line and a few kilobytes of a file, as a Latin-1 view of its UTF-8 bytes. */
@@ -89,11 +86,26 @@ export async function headOf(file: InspectedFile, format: 'csv' | 'json', encodi
   return head
 }
 
+/** The first lines of a CSV file: as many as wanted, unless they are very long. */
+export async function firstLinesOf(file: InspectedFile, encoding: string, wanted: number): Promise<string> {
+  const chunks: Uint8Array[] = []
+  let [lines, bytes] = [0, 0]
+  for await (const chunk of textOf(file, 'csv', encoding)) {
+    chunks.push(Buffer.from(chunk))
+    lines += countLines(chunk)
+    bytes += chunk.length
+    if (lines < wanted && bytes < (lines > 2 ? FIRST_LINES_BYTES : SAMPLE_BYTES.enough)) continue
+    const text = Buffer.concat(chunks)
+    return text.toString('utf8', 0, text.lastIndexOf(NEWLINE) + 1 || text.length)
+  }
+  return Buffer.concat(chunks).toString()
+}
+
 /** Writes the first records of the files, one file after the other, into the directory of the planner's DuckDB. */
 export async function sampleOf(
   files: readonly InspectedFile[],
   inspection: InspectionContext,
-  { format, headBytes, rows, isLines = false }: SampleOptions,
+  { format, form, rows, isLines = false }: SampleOptions,
 ): Promise<Sample> {
   const { database, options } = inspection
   const { syntax } = options
@@ -118,15 +130,13 @@ export async function sampleOf(
   let taken = 0
   const add = async (file: ByteSource): Promise<void> => {
     const isFirst = taken++ === 0
-    const quotes = format === 'csv' ? new CsvQuotes() : undefined
+    const quotes = format === 'csv' ? quotesOf(form?.quoting) : undefined
     const leastBytes = bytes + (isFirst ? 0 : EXTRA_HEADS.bytes)
-    let toSkip = isFirst ? 0 : headBytes
     let last = NEWLINE
     const limits = new RecordLimits(file.path, format, { options: given, isFrame: syntax.isFrame })
-    for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
-      limits.check(read)
-      const chunk = read.subarray(toSkip)
-      toSkip -= read.length - chunk.length
+    const text = textOf(file, format, options.encoding, options.footerLines, form)
+    for await (const chunk of afterLines(text, isFirst ? 0 : (form?.headLines ?? 0))) {
+      limits.check(chunk)
       // A quote that is never closed must not extend the sample to the whole file.
       const isOverdue = bytes > 2 * SAMPLE_BYTES.enough && !options.passed.has('max_line_size')
       const end = recordEnd(chunk, isOverdue ? undefined : quotes)

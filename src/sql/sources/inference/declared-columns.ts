@@ -1,17 +1,15 @@
-import { classifyValues } from '../../../rdd/io/untidy/classifier.ts'
-import { dateFormatsOf } from '../../../rdd/io/untidy/date-formats.ts'
 import { containsKind, containsType, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { hasCastOperand } from '../../conversions/time-casts.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { folded, literal, literalList } from '../../duckdb/sql-text.ts'
+import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
+import { folded } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
-import { fittingOrders, NO_DATE, ordersOf } from './date-orders.ts'
+import { applyNotation, declarationError, type Notations } from './column-notations.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
 import { nestedColumns, type Leaf } from './nested-types.ts'
-import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { typeFamily } from './type-families.ts'
-import { declaredLoss } from './type-mismatch.ts'
+import { LOST_OFFSET } from './type-mismatch.ts'
 import { CHANGED, isTiny, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
 
 /** The part of `ReaderOptions` that bears on declared columns. */
@@ -28,9 +26,9 @@ interface NotationOptions {
 const PLAIN = 'plain'
 /** The class of values that only a declaration gives this type, such as 007 as an INTEGER. */
 const CONVERTED = 'converted'
-/** The class of integers such as 7.000, whose point `inferMarks` interprets. */
+/** The class of integers such as 7.000, whose point may separate thousands. */
 const POINTED = 'pointed'
-/** The class of values of which the type loses a part, such as 1.9 as an INTEGER. */
+/** The class of values of which the type loses a part, such as the offset of a time in a TIMESTAMP. */
 const LOSSY = 'lossy'
 /** The class of decimals such as 5e-05, which DuckDB's reader would round to 0.01. */
 const TINY = 'tiny'
@@ -39,7 +37,7 @@ const ZONED_TIME = /:\d\d[.\d]*\s*(?![AP]M\s*$)(?:[+-]\d|[A-Z])/i
 
 /**
  * The columns whose types the user has declared. A type does not say how a file writes its values, so their *notation*, the
- * format of dates and the marks in numbers, is still inferred. `verifyTypes` resolves it together with that of other columns.
+ * format of dates and the marks in numbers, is still inferred. `verifyTypes` does that together with that of other columns.
  */
 export class DeclaredColumns {
   readonly #columns: readonly InferredColumn[]
@@ -64,88 +62,45 @@ export class DeclaredColumns {
       this.#classes.set(column, classes)
   }
 
-  /** Gives a format to dates that are not ISO 8601. @returns the input of `resolveOrders` */
-  async inferFormats(): Promise<Map<InferredColumn, Classes>> {
-    const dated = new Map<InferredColumn, Classes>()
+  /** The columns whose notation is inferred, or that show the notation of others, each with its classes if it has been read. */
+  notable(format: 'csv' | 'json'): [InferredColumn, Classes | undefined][] {
+    const isNotable = (column: InferredColumn): boolean => {
+      const family = typeFamily(column.type)
+      if (family === 'time') return takesFormat(column) && column.format === undefined
+      // In SQL, types = {'n': 'DOUBLE'} is a way to confirm the decimal point of one column.
+      const isConfirmed =
+        family === 'fraction' &&
+        this.#options.declared?.option !== 'schema' &&
+        isAllPlain(this.#classes.get(column)!)
+      return format === 'csv' && (family === undefined ? column.type.kind === 'text' : !isConfirmed)
+    }
+    return this.#columns.filter(isNotable).map(column => [column, this.#classes.get(column)])
+  }
+
+  /** @throws BAD_CONTENT for values with several readings */
+  async applyNotations(notations: Notations, format: 'csv' | 'json', syntax: ReaderSyntax): Promise<void> {
+    const { date, timestamp } = this.#options.formats
+    const marked: InferredColumn[] = []
     for (const [column, classes] of this.#classes) {
-      if (!takesFormat(column) || column.format !== undefined) continue
-      const sniffed = column.sample.formats?.get(column.type.kind)
+      const notation = notations.get(column)
+      const isTime = typeFamily(column.type) === 'time'
+      // The cast reads 2024/01/22 too, and then also other spellings after the sample.
+      if (isTime && (!takesFormat(column) || (classes.size > 0 && !classes.has(OTHER)))) continue
+      if (notation?.kind === 'ambiguous') throw declarationError(column, notation, format, syntax)
+      if (notation !== undefined) applyNotation(column, notation)
+      if (notation?.kind === 'number') marked.push(column)
       // A column that is empty so far is likely to be written as the other dates of its file.
-      if (classes.size === 0 && sniffed !== undefined) {
-        column.format = sniffed
-        dated.set(column, classes)
-      }
-      const unread = classes.get(OTHER)?.examples
-      const format = unread && (await this.#bestFormat(column, unread))
-      if (format === undefined) continue
-      column.format = format
-      if (Object.values(this.#options.formats).includes(format)) continue
-      const orders = (await classesOf([column], (_, text) => ordersOf(format, text), this.#database)).get(
-        column,
-      )!
-      // Tasks report the values that do not fit, with their lines.
-      orders.delete(NO_DATE)
-      if (fittingOrders(format, orders).length > 0) dated.set(column, orders)
+      const usual = classes.size === 0 ? usualFormat(column, notations) : (date ?? timestamp)
+      if (isTime && usual !== undefined) column.format ??= usual
     }
-    return dated
-  }
-
-  /** The format that parses most of the texts. Among equals, the user's comes first, and then the sniffer's. */
-  async #bestFormat({ sample }: InferredColumn, texts: readonly string[]): Promise<string | undefined> {
-    const shapes = texts.flatMap(text => dateFormatsOf([text.trim()])).sort()
-    const candidates = new Set([
-      ...Object.values(this.#options.formats),
-      ...(sample.formats?.values() ?? []),
-      ...shapes.flatMap(format => [format, format.replace('%b', '%B')]),
-    ])
-    if (candidates.size === 0) return undefined
-    const counts = [...candidates].map(
-      format => `count_if(year(try_strptime(v, ${literal(format)})) >= 1000)::INTEGER`,
-    )
-    const [row = []] = await this.#database.rows<number[]>(
-      `SELECT ${counts.join(', ')} FROM unnest(${literalList(texts)}) AS texts(v)`,
-    )
-    return [...candidates][row.indexOf(Math.max(1, ...row))]
-  }
-
-  /** Finds the CSV columns in which points separate thousands. @param withCommas As the inferred columns show it. */
-  async inferMarks(withCommas: ReadonlySet<TextSample>, warnings: InferenceWarnings): Promise<void> {
-    const { passed, declared } = this.#options
-    const numbers = [...this.#classes].filter(([{ type }]) => typeFamily(type) !== 'time')
-    for (const [column, classes] of numbers) {
-      const hasPoints = classes.get(OTHER)?.examples.some(text => text.includes('.'))
-      if (hasPoints && column.marks?.decimal === ',' && column.marks.thousands === '')
-        column.marks = { decimal: ',', thousands: '.' }
-    }
-    if (passed.has('decimal_separator')) return
-    // In SQL, types = {'n': 'DOUBLE'} is the way to confirm the decimal point of one column.
-    const open = numbers
-      .filter(([{ type }, classes]) =>
-        typeFamily(type) === 'integer' ? !isAllPlain(classes) : declared?.option === 'schema',
-      )
-      .map(([column]) => column)
-    const classify = (_: InferredColumn, text: string): string => `CASE ${groupingClasses(text)} ELSE '' END`
-    const groupings = await classesOf(open, classify, this.#database, this.#options.sampleRows)
-    const doubtful = [...groupings].filter(([, classes]) => !classes.has(''))
-    if (doubtful.length === 0) return
-    const samples = new Set([...withCommas, ...(await this.#samplesWithCommas())])
-    for (const [column, classes] of doubtful) resolvePoints(column, classes, samples, warnings)
-    await this.classify(open.filter(({ marks }) => marks !== undefined))
-  }
-
-  async #samplesWithCommas(): Promise<TextSample[]> {
-    const all = await classesOf(this.#columns, () => `'${OTHER}'`, this.#database, this.#options.sampleRows)
-    return [...all].flatMap(([{ sample }, classes]) => {
-      const flaw = classifyValues(classes.get(OTHER)?.examples ?? [])
-      return flaw?.kind === 'decimal comma' && flaw.hasComma ? [sample] : []
-    })
+    await this.classify(marked)
   }
 
   warnOfLosses(warnings: InferenceWarnings): void {
     for (const [column, classes] of this.#classes) {
       const example = classes.get(LOSSY)?.examples[0]
       if (example === undefined) continue
-      warnings.add(column, example, declaredLoss(column.type))
+      warnings.add(column, example, LOST_OFFSET)
       column.mayRound = true
     }
   }
@@ -164,7 +119,7 @@ export class DeclaredColumns {
     return this.#columns.flatMap((column): TypedCheck[] => {
       const { sample, ...check } = column
       if (sample !== wanted || !this.#needsCheck(column)) return []
-      // Without marks, a check would warn of values such as 7.000, whose meaning the sample has already settled.
+      // Without marks, a check would refuse values such as 7.000, whose meaning the sample has already settled.
       if (this.#classes.get(column)?.has(POINTED)) check.marks ??= { decimal: '.', thousands: '' }
       return [{ ...check, kind: 'parsed' }]
     })
@@ -194,8 +149,7 @@ export class DeclaredColumns {
       return classes.has(TINY) || (!sample.isComplete && isUnsearched)
     // DuckDB's reader refuses a date with a zone.
     if (sample.isComplete) return type.kind === 'date' && !isAllPlain(classes)
-    // The check of an integer only warns of rounding, which the sample may have done already.
-    return family === 'time' || (family === 'integer' && !classes.has(LOSSY))
+    return family === 'time' || family === 'integer'
   }
 }
 
@@ -204,6 +158,13 @@ export function timeChecks(leaves: readonly Leaf[], options: NotationOptions): T
   return leaves
     .filter(({ type }) => hasCastOperand(type) && namedFormat(type, options) === undefined)
     .map(leaf => ({ ...leaf, kind: 'parsed', isDeclared: true, mayRound: true }))
+}
+
+function usualFormat({ sample, type }: InferredColumn, notations: Notations): string | undefined {
+  const formats = [...notations].flatMap(([other, notation]) =>
+    other.sample === sample && notation.kind === 'date' ? notation.format : [],
+  )
+  return formats.find(format => format.includes('%M') === (type.kind !== 'date'))
 }
 
 /** Applies the notation that the reader's options name. */
@@ -252,8 +213,8 @@ function classOf(column: InferredColumn, text: string): string {
     return `CASE ${tiny} WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
   const isPlain = family === 'integer' ? matches(text, String.raw`0|-?[1-9]\d*`) : `${verdict(false)} IS NULL`
   return (
-    `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${verdict(true)} = ${CHANGED} THEN '${OTHER}' ` +
-    `WHEN ${matches(text, WHOLE_THOUSANDS)} THEN '${POINTED}' ` +
+    `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${matches(text, WHOLE_THOUSANDS)} THEN '${POINTED}' ` +
+    `WHEN ${verdict(true)} = ${CHANGED} THEN '${OTHER}' ` +
     `WHEN ${verdict(true)} = ${SUSPECT} THEN '${LOSSY}' ELSE '${CONVERTED}' END`
   )
 }

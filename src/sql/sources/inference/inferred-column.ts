@@ -4,7 +4,7 @@ import type { Database } from '../../duckdb/database.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
 import { leavesAt } from './value-checks.ts'
-import { isCheckedType } from './type-families.ts'
+import { isCheckedType, isTemporal } from './type-families.ts'
 
 /** The first records of files that share a dialect. */
 export interface TextSample {
@@ -14,6 +14,8 @@ export interface TextSample {
   rows: string
   /** It has all records of its files. */
   isComplete: boolean
+  /** CSV: a job has saved its files. */
+  isSaved?: boolean
   /** Set for CSV with several columns. */
   delimiter?: string
   /** CSV: the formats by which DuckDB's reader would parse DATE and TIMESTAMP. */
@@ -111,5 +113,10 @@ export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): Typed
   if (format === 'json' && isSameType(type, DOUBLE))
     return isVast === true ? undefined : { ...check, kind: 'double' }
   if (!isCheckedType(type) || (format === 'csv' && type.kind === 'boolean')) return undefined
-  return { ...check, kind: 'parsed', ...(isSameType(type, TIMESTAMP) && { isWallClock: true }) }
+  return {
+    ...check,
+    kind: 'parsed',
+    ...(isSameType(type, TIMESTAMP) && { isWallClock: true }),
+    ...(format === 'csv' && isTemporal(type) && { refusesNanoseconds: true }),
+  }
 }

@@ -14,6 +14,8 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 
+export const TIMESTAMP_NS = { ...TIMESTAMP, unit: 'ns' } as const
+
 /** The types whose values a file can write in several notations, grouped by how they are verified. */
 type TypeFamily = 'integer' | 'fraction' | 'time'
 
@@ -27,7 +29,7 @@ export function typeFamily(type: DataType): TypeFamily | undefined {
 /** Whether a type is among those that inference gives, and whose values `value-checks.ts` can therefore check. */
 export function isCheckedType(type: DataType): boolean {
   if (type.kind === 'decimal') return type.precision === DECIMAL_DIGITS_MAX
-  return [BIGINT, HUGEINT, DOUBLE, BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ].some(each =>
+  return [BIGINT, HUGEINT, DOUBLE, BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMP_NS, TIMESTAMPTZ].some(each =>
     isSameType(each, type),
   )
 }

@@ -1,6 +1,6 @@
 import type { Scan } from '../../../rdd/plan/fragment.ts'
 import { classifyValues, isNullMarker, TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
-import { DOUBLE, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
+import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
@@ -22,7 +22,7 @@ export interface TypeMismatch {
 const SHOWN_CHARS = 60
 const GROUPED = /^\s*-?[1-9]\d{0,2}\.\d{3}$/
 /** The marks of 1.200,50. */
-export const COMMA_MARKS = { decimal: ',', thousands: '.' }
+const COMMA_MARKS = { decimal: ',', thousands: '.' }
 
 /** As users write it: item.prices[]. */
 export function nameOf({ column, path }: Pick<TypedCheck, 'column' | 'path'>): string {
@@ -76,6 +76,13 @@ export function mismatchError(
     const option = check.type.kind === 'date' ? { dateFormat: short } : { timestampFormat: short }
     return `${fault}. %Y needs a year of four digits: if all years have two, use ${syntax.options(option)}, and otherwise ${typeAdvice(format, syntax, check, 'VARCHAR')}`
   }
+  if (check.isDeclared && isParsed && check.type.kind === 'integer') {
+    const mayBeGrouped = format === 'csv' && GROUPED.test(value)
+    const grouped = mayBeGrouped
+      ? `. If the point separates thousands, use ${syntax.call('csv', COMMA_MARKS)}`
+      : ''
+    return `${fault}. The type is declared: DOUBLE keeps fractions, which round() can then round${grouped}`
+  }
   if (check.isDeclared) return `${fault}. The type is declared: ${declaredAdvice(format, syntax, value)}`
   return `${fault}. The type was inferred from the first records: ${adviceOn(format, syntax, mismatch)}`
 }
@@ -88,11 +95,7 @@ export function mismatchWarning(
 ): string {
   const { check, value } = mismatch
   const name = nameOf(check)
-  if (check.isDeclared) {
-    const mayBeGrouped = format === 'csv' && check.marks === undefined && GROUPED.test(value)
-    const grouped = `. If the point separates thousands, use ${syntax.call('csv', COMMA_MARKS)}`
-    return `column "${name}" (${shown(value)}): ${declaredLoss(check.type)}${mayBeGrouped ? grouped : ''}`
-  }
+  if (check.isDeclared) return `column "${name}" (${shown(value)}): ${LOST_OFFSET}`
   if (check.kind === 'empty')
     return (
       `column "${name}" is empty in the first records, so it is read as ${check.type.kind === 'json' ? 'JSON ' : ''}text, ` +
@@ -105,12 +108,9 @@ export function mismatchWarning(
   return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, syntax, check, betterType(mismatch, syntax))}`
 }
 
-/** What a declared TIMESTAMP or integer type loses of a suspect value, and the remedy. */
-export function declaredLoss(type: DataType): string {
-  return isSameType(type, TIMESTAMP)
-    ? 'the declared type has no time zone, so the offset is lost; declare TIMESTAMPTZ to keep the instant, or VARCHAR and cast it'
-    : `the declared type ${sqlName(type)} rounds fractions; declare DOUBLE to keep them, and cast it to round without this warning`
-}
+/** What a declared TIMESTAMP loses of a suspect value, and the remedy. */
+export const LOST_OFFSET =
+  'the declared type has no time zone, so the offset is lost; declare TIMESTAMPTZ to keep the instant, or VARCHAR and cast it'
 
 /** The hint that inference gives for a column of such values. */
 function declaredAdvice(format: Scan['format'], syntax: ReaderSyntax, value: string): string {

@@ -64,7 +64,9 @@ export function parsed(
 }
 
 function parsedBy(format: string, raw: string, to: DataType): string {
-  const time = (text: string): string => `try_strptime(${text}, ${literal(format)})`
+  const withOffset = (text: string): string =>
+    format.endsWith('%z') ? `regexp_replace(${text}, 'Z$', '+00')` : text
+  const time = (text: string): string => `try_strptime(${withOffset(text)}, ${literal(format)})`
   if (!format.includes('%n')) return time(raw)
   // With a zone, the function itself rounds to microseconds.
   if (/%z/i.test(format)) return time(String.raw`regexp_replace(${raw}, '(59\.999999)\d+', '\1')`)
@@ -203,15 +205,15 @@ function groupingRules({ marks }: TypedCheck, raw: string): Rules {
   return [[`contains(${raw}, ${literal(marks.thousands)}) AND NOT ${grouped}`, CHANGED]]
 }
 
-/** A declared type says that 007 is a number and that a DATE needs no time, but not that 25/03/24 is in the year 25. */
+/** A declared type says that 007 is a number and that a DATE needs no time, but not that 1.9 is 2, or that 25/03/24 is in the year 25. */
 function declaredRules({ type, marks }: TypedCheck, text: string, value: string): Rules {
   const family = typeFamily(type)
   if (family === 'integer') {
     const mayHaveFraction = `contains(${text}, '.') OR contains(${text}, '-')`
     const mayBeThousands = `suffix(${text}, '.000') AND ${matches(text, WHOLE_THOUSANDS)}`
     return [
-      [`(${mayHaveFraction}) AND TRY_CAST(${text} AS DOUBLE) % 1 <> 0`, SUSPECT],
-      [marks === undefined ? mayBeThousands : 'false', SUSPECT],
+      [`(${mayHaveFraction}) AND TRY_CAST(${text} AS DOUBLE) % 1 <> 0`, CHANGED],
+      [marks === undefined ? mayBeThousands : 'false', CHANGED],
     ]
   }
   if (family !== 'time') return []
@@ -222,7 +224,11 @@ function declaredRules({ type, marks }: TypedCheck, text: string, value: string)
   ]
 }
 
-function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: string): Rules {
+function inferredRules(
+  { type, isWallClock, refusesNanoseconds }: TypedCheck,
+  text: string,
+  value: string,
+): Rules {
   const length = `strlen(${text})`
   // 007.5, -007.5 and phone numbers. The first comparison rules out most values.
   const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
@@ -230,7 +236,10 @@ function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: s
     `${text} < '0:' AND (${text} >= '00' OR ${text} BETWEEN '-00' AND '-0:' OR ${isPhone})`,
     CHANGED,
   ]
-  const nanoseconds: Rules[number] = [matches(text, String.raw`.*\.\d{6}0*[1-9].*`), SUSPECT]
+  const nanoseconds: Rules[number] = [
+    matches(text, String.raw`.*\.\d{6}0*[1-9].*`),
+    refusesNanoseconds ? CHANGED : SUSPECT,
+  ]
   const time = String.raw`\d\d?:\d\d?(?::\d\d?(?:\.\d*)?)?`
   switch (type.kind) {
     case 'integer':
@@ -274,6 +283,7 @@ function inferredRules({ type, isWallClock }: TypedCheck, text: string, value: s
     case 'time':
       return [[`${length} <= 8`, 'NULL'], [`NOT ${matches(text, `\\s*${time}\\s*`)}`, CHANGED], nanoseconds]
     case 'timestamp': {
+      if (type.unit === 'ns') return [[`NOT ${matches(text, `${ISO_DATE}(?:[ T]${time})?\\s*`)}`, CHANGED]]
       const fits = (chars: number, unit: number): string =>
         `${length} <= ${chars} AND epoch_us(${value}) % ${unit} <> 0`
       const utc = String.raw`\s*(?:Z|UTC|[+-]00(?::?00)?)?\s*`

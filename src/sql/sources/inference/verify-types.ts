@@ -5,6 +5,7 @@ import {
   decimalType,
   DOUBLE,
   HUGEINT,
+  isAnyTimestamp,
   VARCHAR,
   type DataType,
 } from '../../../rows/types/data-type.ts'
@@ -13,14 +14,14 @@ import type { Database } from '../../duckdb/database.ts'
 import { nameOf, mismatchWarning, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
-import { fittingOrders, ordersOf, resolveOrders } from './date-orders.ts'
+import type { Evidence } from '../../../rdd/io/formats/csv/csv-notation.ts'
+import { applyNotations, notationsOf } from './column-notations.ts'
 import { InferenceWarnings } from './inference-warnings.ts'
-import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
+import { classesOf, OTHER, type Classes, type InferredColumn } from './inferred-column.ts'
 import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
 import type { DeclaredColumns } from './declared-columns.ts'
-import { groupingClasses, resolvePoints } from './number-marks.ts'
 import { textHint } from './text-hints.ts'
-import { isCheckedType } from './type-families.ts'
+import { isCheckedType, isTemporal, TIMESTAMP_NS } from './type-families.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 
 export interface Verification {
@@ -32,6 +33,8 @@ export interface Verification {
   sampleRows: number
   /** The table's other columns, which keep their types. */
   declared?: DeclaredColumns
+  /** What the options say about the notation of numbers and dates. Without it, only that of declared columns is inferred. */
+  given?: Evidence | undefined
 }
 
 /** Codes that DuckDB takes for a DOUBLE: 007.5, a phone number, the name Nan. */
@@ -49,7 +52,7 @@ export async function verifyTypes(
   inferredColumns: readonly InferredColumn[],
   verification: Verification,
 ): Promise<string[]> {
-  const { format, syntax, database, declared } = verification
+  const { format, syntax, database, declared, given } = verification
   const warnings = new InferenceWarnings(syntax)
   const rounding: string[] = []
   const classify = (inferred: InferredColumn, text: string): string => classOf(inferred, text, verification)
@@ -70,6 +73,18 @@ export async function verifyTypes(
       verification.sampleRows,
     )),
   ])
+  await declared?.classify()
+  const notable = new Map(
+    seen.entries().filter(([{ type }, classes]) => given !== undefined && mayHaveNotation(type, classes)),
+  )
+  const notations = await notationsOf(
+    new Map([...notable, ...(declared?.notable(format) ?? [])]),
+    given ?? {},
+    database,
+  )
+  await declared?.applyNotations(notations, format, syntax)
+  const changed = applyNotations(notable, notations, warnings)
+  for (const [inferred, classes] of await classesOf(changed, classify, database)) seen.set(inferred, classes)
   const typed = new Map(seen.entries().filter(([inferred]) => !isText(inferred)))
   const demoted: InferredColumn[] = []
   for (const column of byColumn(typed)) {
@@ -89,21 +104,17 @@ export async function verifyTypes(
     const mismatch = { check: { ...inferred, kind: 'parsed' }, value: rounded, isParsed: true } as const
     rounding.push(`${inferred.sample.path}: ${mismatchWarning(format, syntax, mismatch)}`)
   }
-  await declared?.classify()
-  const declaredDates = (await declared?.inferFormats()) ?? []
-  resolveOrders(new Map([...typed, ...declaredDates]), format, warnings)
   for (const [inferred, classes] of await classesOf(demoted, classify, database)) seen.set(inferred, classes)
   const texts = new Map(inferredColumns.filter(isText).map(inferred => [inferred, seen.get(inferred)!]))
-  const withCommas = checkText(texts, format, warnings)
-  if (format === 'csv') {
-    for (const [inferred, classes] of typed) {
-      checkSerials(inferred, classes, warnings)
-      resolvePoints(inferred, classes, withCommas, warnings)
-    }
-    await declared?.inferMarks(withCommas, warnings)
-  }
+  checkText(texts, format, warnings)
+  if (format === 'csv') for (const [inferred, classes] of typed) checkSerials(inferred, classes, warnings)
   declared?.warnOfLosses(warnings)
   return [...rounding, ...warnings.messages()]
+}
+
+/** The sniffer takes a time without seconds for a timestamp, but only a format reads its zone. */
+function mayHaveNotation(type: DataType, classes: Classes): boolean {
+  return type.kind === 'text' || type.kind === 'float' || (isAnyTimestamp(type) && classes.has(`${CHANGED}`))
 }
 
 function isText({ type }: InferredColumn): boolean {
@@ -121,8 +132,6 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
     )
   const value = parsed(inferred, text)
   const unparsed = isLenient ? `WHEN ${value} IS NULL THEN 'ignored'` : ''
-  if (inferred.format !== undefined)
-    return `CASE ${unparsed} WHEN true THEN ${ordersOf(inferred.format, text)} END`
   const verdict = `(${leafVerdict({ ...inferred, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
   if (isSameType(type, HUGEINT))
     return `coalesce(${verdict}, CASE WHEN TRY_CAST(${text} AS BIGINT) IS NULL THEN 'wide' ELSE '' END)`
@@ -137,7 +146,9 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
   const ordinary = `strlen(${text}) <= 15 AND ${matches(text, String.raw`-?(?:0|[1-9]\d*)\.(?:\d\d?|\d{4,})`)}`
   const fraction = `WHEN ${ordinary} THEN CASE ${serialFrom(FRACTIONAL_SERIAL_MIN)} ELSE 'fraction' END`
   const unread = `${unparsed} WHEN ${value} IS NULL THEN 'code'`
-  const rest = format === 'csv' ? groupingClasses(text) : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
+  // These classes give the inference of notations its examples: 1.200, and 950.
+  const grouped = `WHEN ${matches(text, String.raw`-?\d{1,3}\.\d\d0`)} THEN 'grouped' WHEN NOT contains(${text}, '.') THEN 'whole'`
+  const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
     `CASE ${inferred.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +
     `WHEN ${matches(text, CODE)} THEN 'code' WHEN ${matches(text, POWER)} THEN 'power' ` +
@@ -151,8 +162,6 @@ interface MergedColumn {
   inferred: InferredColumn
   inferredColumns: InferredColumn[]
   classes: Classes
-  /** For some sample, no order of day, month and year fits. */
-  isNoDate: boolean
 }
 
 function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
@@ -175,9 +184,6 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
         )[0],
         inferredColumns: group.map(([inferred]) => inferred),
         classes,
-        isNoDate: group.some(
-          ([{ format }, own]) => format !== undefined && fittingOrders(format, own).length === 0,
-        ),
       }
     },
   )
@@ -185,15 +191,17 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
 
 async function correctedType(
   column: MergedColumn,
-  { database }: Verification,
+  { format, database }: Verification,
   warnings: InferenceWarnings,
 ): Promise<DataType> {
-  const { inferred, classes, isNoDate } = column
+  const { inferred, classes } = column
   if (inferred.type.kind === 'boolean') return booleanType(inferred, [...classes.keys()], warnings)
   const hasCodes = classes.has('code') || (classes.has('power') && !classes.has('fraction'))
-  if (isNoDate || hasCodes) return VARCHAR
+  if (hasCodes) return VARCHAR
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
   if (isSameType(inferred.type, HUGEINT) && classes.keys().every(name => name === '')) return BIGINT
+  if (format === 'csv' && isTemporal(inferred.type) && classes.has(`${SUSPECT}`))
+    return await nanosecondType(column.inferredColumns, database)
   if (!classes.has(`${CHANGED}`)) return inferred.type
   return isSameType(inferred.type, DOUBLE) ? await exactType(column.inferredColumns, database) : VARCHAR
 }
@@ -219,6 +227,19 @@ function booleanType(
   return BOOLEAN
 }
 
+/** TIMESTAMP_NS has no zone, and only the years 1678 to 2261. Text keeps the digits of other times. */
+async function nanosecondType(
+  inferredColumns: readonly InferredColumn[],
+  database: Database,
+): Promise<DataType> {
+  const verdictOn = (inferred: InferredColumn, text: string): string => {
+    const check = { ...inferred, type: TIMESTAMP_NS, kind: 'parsed' } as const
+    return `coalesce((${leafVerdict(check, text, parsed(check, text))})::VARCHAR, '')`
+  }
+  const all = await classesOf(inferredColumns, verdictOn, database)
+  return all.values().some(classes => classes.has(`${CHANGED}`)) ? VARCHAR : TIMESTAMP_NS
+}
+
 /** For numbers with more digits than a DOUBLE has. */
 async function exactType(inferredColumns: readonly InferredColumn[], database: Database): Promise<DataType> {
   const digitsOf = (inferred: InferredColumn, raw: string): string => {
@@ -236,16 +257,13 @@ async function exactType(inferredColumns: readonly InferredColumn[], database: D
   return scale === 0 ? HUGEINT : decimalType(DECIMAL_DIGITS_MAX, scale)
 }
 
-/**
- * Marks empty columns, and warns about text that looks like another type. @returns the samples that have decimal commas
- */
+/** Marks empty columns, and warns about text that looks like another type. */
 function checkText(
   texts: ReadonlyMap<InferredColumn, Classes>,
   format: Verification['format'],
   warnings: InferenceWarnings,
-): Set<TextSample> {
+): void {
   const { syntax } = warnings
-  const withCommas = new Set<TextSample>()
   for (const column of byColumn(texts)) {
     const { inferred, classes } = column
     const countOf = (name: string): number => classes.get(name)?.count ?? 0
@@ -275,7 +293,7 @@ function checkText(
         )
       continue
     }
-    const flaw = classifyText(values)
+    const flaw = 'ambiguous' in inferred.type ? undefined : classifyText(values)
     const hint = flaw && textHint(flaw, format, syntax)
     if (flaw === undefined || hint === undefined) continue
     const keeping = (name: string): string =>
@@ -286,9 +304,7 @@ function checkText(
       name =>
         `read as text, but these look like ${hint}. ${keeping(name)} keeps the text without this warning`,
     )
-    if (flaw.kind === 'decimal comma' && flaw.hasComma) withCommas.add(inferred.sample)
   }
-  return withCommas
 }
 
 /** 45741 may be a day. */

@@ -3,6 +3,7 @@ import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { constantNames } from '../files/file-constants.ts'
 import type { InspectionContext } from '../files/file-inspection.ts'
+import { givenIn } from '../inference/column-notations.ts'
 import { DeclaredColumns, timeChecks } from '../inference/declared-columns.ts'
 import type { TextSample } from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
@@ -34,6 +35,7 @@ export async function jsonSchema(
       isLenient,
       sampleRows,
       declared,
+      given: givenIn(options),
     })
     return {
       columns: columns.map(column => declared.withMeaning(column)),

@@ -66,7 +66,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
     const hasLines = forms[sampled[samples.length]!] === 'lines'
     const rows = hasLines || isNamed ? options.sampleRows / sampled.length : Infinity
     const isLines = hasLines && !options.passed.has('format')
-    samples.push(await sampleOf([file], context, { format: 'json', headBytes: 0, rows, isLines }))
+    samples.push(await sampleOf([file], context, { format: 'json', rows, isLines }))
     if (isLines && options.dropsMalformed) await dropMalformedLines(samples.at(-1)!.path)
   }
   const paths = samples.map(({ path }) => path)

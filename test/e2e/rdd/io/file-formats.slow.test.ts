@@ -139,22 +139,19 @@ test('a checkpointed RDD can be read after its source file is deleted', async ()
   expect((await mesh!.fs.stat(counts.getCheckpointFile()!)).type).toBe('directory')
 })
 
-test('CSV with a title line and a footer is read in many partitions, and its warnings reach the program', async () => {
+test('CSV with a title line and a footer is read in many partitions, and a row of totals is refused', async () => {
   const warnings: string[] = []
   const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
   const rows = Array.from({ length: 12_000 }, (_, id) => ({ id, price: id + 0.5 }))
   const lines = rows.map(({ id }) => `${id};${id},5\n`).join('')
   const path = own('/report.csv')
-  await mesh.fs.put(path, bytesOf(`Report;\nid;price\n${lines}Total;1,5\n`), {
+  await mesh.fs.put(path, bytesOf(`Report;\nid;price\n${lines}Total;72000000\n`), {
     parents: true,
     partitionBytes: 64 * KIB,
   })
-  await mesh.csv(path, { header: true }).count()
-  expect(warnings.splice(0).toSorted()).toEqual([
-    expect.stringContaining('skipFooter: 1'),
-    expect.stringContaining('skip: 1'),
-  ])
-  const read = mesh.csv(path, { header: true, types: true, skip: 1, skipFooter: 1, decimal: ',' })
+  await expect(mesh.csv(path, { header: true }).count()).rejects.toThrow('skipFooter: 1')
+  await expect(mesh.read.csv(path).count()).rejects.toThrow('skipFooter: 1')
+  const read = mesh.csv(path, { header: true, types: true, skipFooter: 1 })
   expect(await read.getNumPartitions()).toBeGreaterThan(1)
   expect(await read.collect()).toEqual(rows)
   expect(warnings).toEqual([])

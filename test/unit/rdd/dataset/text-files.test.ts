@@ -49,7 +49,7 @@ describe('real-world text files', () => {
     expect(warnings).toHaveLength(1)
     expect(warnings[0]).toContain('/a.txt (3 lines)')
     expect(warnings[0]).toContain('encoding')
-    await mesh.csv('/b.csv', { header: true }).collect()
+    await mesh.csv('/b.csv', { header: true, strict: false }).collect()
     expect(warnings[1]).toContain('/b.csv (1 line)')
 
     expect(await mesh.textFile('/a.txt', { encoding: 'latin1', minPartitions: 3 }).distinct().count()).toBe(3)

@@ -47,7 +47,7 @@ test('a CSV file split at record boundaries yields the same rows for any splits 
         }
         const file = { path: '/c.csv', fileId: 'f', cut: 'csv', packed: false, blocks } as const
         const bytes = Buffer.concat(records)
-        const read = csvReader({ header: true })
+        const read = csvReader({ header: true, skipEmpty: false, trim: false })
         const parts = partsOf([{ ...file, blocks }], { by: 'block', cuts: ['csv'] })
         expect(parts).toHaveLength(blocks.length)
         const found: unknown[] = []

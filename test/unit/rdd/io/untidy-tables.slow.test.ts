@@ -22,7 +22,6 @@ test.for([
   [column('$5', '-$1,200.50'), /a unit/],
   [column('(1,200.50)', '3,400.25'), /\(1,200\.50\)/],
   [column('9,50', 'n/a'), /decimal/],
-  [column('1,234.5', '7'), /thousands/],
   [column('9', 'unknown'), /null.*unknown/],
   [column('true', 'n/a'), /booleans.*null.*n\/a/],
   [column('true', 'false', 'true', 'maybe'), /booleans.*null.*maybe/],
@@ -31,13 +30,9 @@ test.for([
   [column('1', '2', '3', '4 or 5'), /null.*4 or 5/],
   [column('2024-01-02', '2024-01-03', '2024-01-04', '0', '0'), /dates.*null.*0/],
   [column('25 Mar 2025', 'n/a'), /%d %b %Y/],
-  [column('2025年3月25日'), /%Y年%m月%d日/],
-  [column('3/25/2025, 1:15:00 PM'), /%m\/%d\/%Y, %I:%M:%S %p/],
   [column('25 Mar 2025', '3/25/2025'), /several formats/],
   [column('25 Mar 2025', '31 Feb 2025'), /dates/],
   ['k,birth_date\na,30000\n', /spreadsheet/],
-  ['k,v\na,1\nSubtotal,1\n', /skip_?footer/i],
-  ['k,unit,v\na,EUR,1\nSomme,EUR,1\n', /skip_?footer/i],
 ] as const)('csv() and SQL both warn about %j', async ([content, warning]) => {
   const expected = [expect.stringMatching(warning)]
   expect(await warningsOf(content)).toEqual({ csv: expected, sql: expected })

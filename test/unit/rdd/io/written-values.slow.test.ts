@@ -76,6 +76,15 @@ describe('real-world CSV files', () => {
     ['a line that names the delimiter', `\ufeffsep=|\r\n${csv('|')}`],
     ['empty lines, and lines of spaces', CLEAN.replace('\n2', '\n\n  \n2')],
     ['carriage returns', CLEAN.replaceAll('\n', '\r')],
+    ['a title with a quote', `# "Sales\n\n${CLEAN}`],
+    ['a title below sep=', `sep=;\nSales;;;;;;\n${csv(';')}`],
+    ['decimal commas', amounts('1234,5', '-9,25', '0,5')],
+    [
+      'dots as thousands separators',
+      csv(';', { amount: ['1.234,5', '-9,25', '', '0,5'], pieces: ['1.200', '950', '3', '15.000'] }),
+    ],
+    ['short years', days('25.03.25', '01.04.25', '31.12.24')],
+    ['names of months', days('25 Mar 2025', '1 April 2025', '31 Dec 2024')],
   ] as const)('%s: the rows are read without a warning', async ([, text]) => {
     expect(await read(text)).toEqual({ rows: ROWS, warnings: [] })
     expect(await read(gzipSync(text))).toEqual({ rows: ROWS, warnings: [] })
@@ -84,31 +93,9 @@ describe('real-world CSV files', () => {
   const asNumber = { types: { amount: 'number' }, infer: true } as const
   const AS_NUMBER = `"amount".*{ types: { amount: 'number' }, infer: true }`
   test.for<[string, string, string, CsvOptions]>([
-    ['pipe delimiters', csv('|'), 'delimiter: "\\|"', { delimiter: '|' }],
-    ['a padded title', `Sales,,,,,,\n,,,,,,\n${CLEAN}`, 'line 3 .*skip: 2', { skip: 2 }],
-    ['a title with a quote', `# "Sales\n\n${CLEAN}`, 'skip: 2', { skip: 2 }],
-    ['a title above tabs', `Sales\n${csv('\t')}`, 'skip: 1', { skip: 1 }],
-    ['a title below sep=', `sep=;\nSales;;;;;;\n${csv(';')}`, 'skip: 2', { skip: 2 }],
     ['a total', `${CLEAN}Total,,,1225.75,17153,,\n`, 'skipFooter: 1', { skipFooter: 1 }],
     ['a footnote', `${CLEAN}Source: shop\n,,,,,,\n`, 'line 6.*skipFooter', { skipFooter: 1 }],
-    ['empty rows', `${CLEAN},,,,,,\n`, 'skipEmpty: true', { skipEmpty: true }],
-    ['trailing delimiters', CLEAN.replaceAll('\n', ',\n'), 'column_8.*skipEmpty: true', { skipEmpty: true }],
-    ['padded names', csv(', '), 'trim: true', { trim: true }],
     ['a padded number', amounts('1234.5', ' -9.25', '0.5'), '"amount".*trim: true', { trim: true }],
-    ['decimal commas', amounts('1234,5', '-9,25', '0,5'), `"amount".*decimal: ','`, { decimal: ',' }],
-    [
-      'dots as thousands separators',
-      csv(';', { amount: ['1.234,5', '-9,25', '', '0,5'], pieces: ['1.200', '950', '3', '15.000'] }),
-      `"pieces" is read as text.*thousands: '.'`,
-      { decimal: ',', thousands: '.' },
-    ],
-    ['commas between thousands', amounts('1,234.5', '-9.25', '0.5'), `thousands: ','`, { thousands: ',' }],
-    [
-      'spaces between thousands',
-      amounts('1\u00a0234.5', '-9.25', '0.5'),
-      `thousands: ' '`,
-      { thousands: ' ' },
-    ],
     ['brackets and signs', amounts('+1234.5', '(9.25)', '.5'), AS_NUMBER, asNumber],
     ['other minus signs and digits', amounts('１２３４．５', '−9.25', '0.5'), AS_NUMBER, asNumber],
     [
@@ -116,19 +103,6 @@ describe('real-world CSV files', () => {
       csv(',', { amount: ['1234.5', '-9.25', 'n/a'] }),
       '"amount".*nullValues: \\["n/a"]',
       { nullValues: ['n/a'] },
-    ],
-    [
-      'short years',
-      days('25.03.25', '01.04.25', '31.12.24'),
-      `"day".*'%d.%m.%y'`,
-      { dateFormat: '%d.%m.%y' },
-    ],
-    ['months first', days('3/25/2025', '4/1/2025', '12/31/2024'), `'%m/%d/%Y'`, { dateFormat: '%m/%d/%Y' }],
-    [
-      'names of months',
-      days('25 Mar 2025', '1 April 2025', '31 Dec 2024'),
-      `'%d %b %Y'`,
-      { dateFormat: '%d %b %Y' },
     ],
     [
       'serial numbers',
@@ -145,12 +119,8 @@ describe('real-world CSV files', () => {
   )
 
   test.for<[string, CsvOptions]>([
-    [`Sales,,,,,,\n${CLEAN}`, { skip: 0, types: false }],
     [`${CLEAN}Total,,,1225.75,17153,,\n`, { skipFooter: 0 }],
-    [`${CLEAN},,,,,,\n`, { skipEmpty: false }],
-    ['a, b\nx, y\n', { trim: false }],
     ['a;b\n1;1.200\n', { decimal: '.' }],
-    ['part\n12E3\n4711\n', { types: { part: 'number' }, infer: true }],
     [amounts('$1234.5', '$-9.25', '$0.5'), { types: { amount: 'string' }, infer: true }],
   ])('an explicit option silences the message about file %#', async ([text, options]) => {
     expect(await messagesOf(text)).toContain('/t/000: ')
@@ -159,8 +129,10 @@ describe('real-world CSV files', () => {
 
   test('the message for an ambiguous value names both interpretations', async () => {
     expect(await messagesOf('day\n01/02/2024\n')).toMatch(/'%d\/%m\/%Y' } or .*'%m\/%d\/%Y'/)
-    expect(await messagesOf('n\n"1,200"\n')).toContain(`{ thousands: ',' } or { decimal: ',' }`)
-    expect(await messagesOf('a;n\n0,5;1.200\n', { types: { n: 'number' } })).toMatch(/"n".*1200 or 1.2/)
+    expect(await messagesOf('n\n"1,200"\n')).toContain(`{ decimal: '.' } or { decimal: ',' }`)
+    expect(await messagesOf('a;n\nx;1.200\n', { types: { n: 'number' } })).toMatch(
+      /Error.*"n".*several readings/,
+    )
   })
 
   test.for([
@@ -174,6 +146,8 @@ describe('real-world CSV files', () => {
     ['tags,w\na;b,1.250\nc;d,2.375\n', { tags: 'a;b', w: 1.25 }],
     ['x\n0.30000000000000004\n1.000000000000000056e-01\n0.10000000000000001\n', { x: 0.1 + 0.2 }],
     ['id\n1\n  \n3\n', { id: 1 }],
+    ['part\n12E3\n4711\n', { part: '12E3' }],
+    ['x\n25e3\n1.5\n', { x: 25_000 }],
   ] as const)('clean file %# gives no warning', async ([text, first]) => {
     const { rows, warnings } = await read(text)
     expect([rows[0], warnings]).toEqual([first, []])
@@ -215,7 +189,7 @@ describe('types across CSV files', () => {
   })
 
   test('the same problem in several files causes one warning', async () => {
-    expect((await read(['d\n03/25/2025\n', 'd\n04/01/2025\n'])).warnings).toHaveLength(1)
+    expect((await read(['d\n03/05/2025\n', 'd\n04/01/2025\n'])).warnings).toHaveLength(1)
   })
 })
 
@@ -223,11 +197,11 @@ describe('values after the inference sample', () => {
   test.for([
     [`zip\n${many('10115')}01067\n`, `"zip" is a number, and "01067" is none.*zip: 'string'`],
     [`id,refund\n${many('1,')}2,9\n`, `"refund" is read as text.*"9".*refund: 'number'`],
-    [`a;n\n${many('0,5;7')}0,5;1.200\n`, `"n".*1200 or 1.2`],
-    [`a;n\n${many('x;1000')}x;1.234\n`, `"n" is read as numbers.*1234 or 1.234`],
-    [`a,n\n${many('x,950')}x,1.200\n`, `"n" is read as numbers.*1200 or 1.2`],
+    [`a;n\n${many('x;1000')}x;1.234\n`, `"n".*"1.234" has several readings.*decimal: ','`],
+    [`a,n\n${many('x,950')}x,1.200\n`, `"n".*"1.200" has several readings`],
     [`id,n\n${many('1,1')}Total,9\n`, 'skipFooter: 1'],
     [`x\n${many('1.5')}1234567890123456.78\n`, `"x".*rounded to 1234567890123456.8.*x: 'string'`],
+    [`at\n${many('2025-01-02')}2025-01-02 10:00:00.000001\n`, `"at".*only milliseconds.*at: 'string'`],
     [`x\n${many('1.5')}1e999\n`, `"x".*rounded to Infinity`],
   ] as const)(
     'a value that contradicts the inferred type causes a warning or error (%#)',
@@ -235,6 +209,15 @@ describe('values after the inference sample', () => {
       expect(await messagesOf(text)).toMatch(new RegExp(`/t/000: .*${message}`))
     },
   )
+
+  test('a point beside decimal commas separates thousands', async () => {
+    expect((await read(`a;n\n${many('0,5;7')}0,5;1.200\n`)).rows.at(-1)).toEqual({ a: 0.5, n: 1200 })
+  })
+
+  test('a number in a column that was empty fails the job, but a text does not', async () => {
+    await expect(read(`id,refund\n${many('1,')}2,9\n`)).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    expect((await read(`id,note\n${many('1,')}2,late\n`)).rows.at(-1)).toEqual({ id: 2, note: 'late' })
+  })
 
   test('a zone offset is applied', async () => {
     const { rows } = await read(`at\n${many('2025-01-02 10:00:00')}2025-01-02 17:30:00+09:00\n`)

@@ -67,9 +67,7 @@ describe('CSV', () => {
 
   test('a total is noticed in columns that are not read', async () => {
     for (const total of ['Total,,3', ',Total,3'])
-      expect((await csv(`a,b,c\nx,y,3\n${total}\n`, { header: true }, [])).warnings.join()).toContain(
-        'looks like a total',
-      )
+      await expect(csv(`a,b,c\nx,y,1\nx,y,2\n${total}\n`, { header: true }, [])).rejects.toThrow('skipFooter')
     expect((await csv('a,b,c\nx,y,3\nTotal,of,all\n', { header: true }, [])).warnings).toEqual([])
   })
 

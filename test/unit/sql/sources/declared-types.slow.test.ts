@@ -17,8 +17,7 @@ const DAY = new Date('2024-01-22')
 const TIME = new Date('2024-01-22T10:00Z')
 
 test.each([
-  ['k,v\n1,22/01/24\n2,25/03/24\n', 'DATE'],
-  ['k,v\n1,03/04/2024\n', 'DATE'],
+  ['k,v\n1,01/22/24\n2,03/25/24\n', 'DATE'],
   ['k,v\n03/25/2024,03/04/2024\n', 'DATE'],
   ['k,v\n1,22.01.2024 10:00:00\n', 'TIMESTAMP'],
   ['Sales,,\n,,\nk,v,w\na,1,2\n', 'INTEGER'],
@@ -34,6 +33,9 @@ test.each([
 test.each([
   ['v;p\n1.200;9,50\n', as('INTEGER', { decimal: ',' }), 1200],
   ['v;p\n1.200,5;9,50\n', as('DECIMAL(9,2)', { decimal: ',' }), 1200.5],
+  ['v;p\n1.200;9,50\n', { schema: { v: 'INT', p: 'TEXT' } }, 1200],
+  ['k;v\na;9,50\n', as('DOUBLE'), 9.5],
+  ['k;v\na;1.200\n', `from read_csv('/t', types = {v: 'DOUBLE'})`, 1.2],
   ['k,v\na,007\n', as('INTEGER'), 7],
   ['k,v\na,7.000\n', as('INTEGER'), 7],
   ['k,v\na,7.0\n', as('INTEGER'), 7],
@@ -55,24 +57,6 @@ test.each([
 })
 
 test.each([
-  [
-    'v;p\n1.200;9,50\n',
-    { schema: { v: 'INT', p: 'TEXT' } },
-    1200,
-    `thousands: '.'`,
-    { decimal: ',', thousands: '.' },
-  ],
-  ['v;p\n1.200;a\n', as('DOUBLE'), 1.2, `decimal: '.'`, { decimal: '.' }],
-  ['k,v\na,1.9\n', as('INTEGER'), 2, 'rounds fractions', as('DOUBLE')],
-  ['{"v":[{"n":1.9}]}', as('STRUCT(n INT)[]'), [{ n: 2 }], '"v[].n"', as('STRUCT(n DOUBLE)[]')],
-  ['{"v":"22/01/24"}', as('DATE'), DAY, 'read.json(path, { dateFormat', { dateFormat: '%d/%m/%y' }],
-  [
-    'k,v\na,22/01/24 10:00\n',
-    as('TIMESTAMP'),
-    TIME,
-    'timestampFormat',
-    { timestampFormat: '%d/%m/%y %H:%M' },
-  ],
   ['k,v\na,2024-01-22T10:00:00+02:00\n', as('TIMESTAMP_NTZ'), TIME, 'offset is lost', as('TIMESTAMPTZ')],
   ['{"V":1}', as('INTEGER'), null, 'such as "V"', { schema: { V: 'INTEGER' } }],
   [
@@ -88,8 +72,25 @@ test.each([
 })
 
 test.each([
-  ['k;v\na;9,50\n', as('DOUBLE'), /"v" has "9,50".*decimal: ','/],
-  ['k;v\na;9.5\n', as('DOUBLE', { decimal: ',' }), /"v" has 9.5 in line 2/],
+  ['v;p\n1.200;a\n', as('DOUBLE'), `decimal: '.'`, { decimal: '.' }, 1.2],
+  ['v;p\n1.200;a\n', as('INT'), `decimal: ','`, { decimal: ',' }, 1200],
+  ['k,v\na,1.9\n', as('INTEGER'), 'DOUBLE keeps fractions', as('DOUBLE'), 1.9],
+  ['{"v":[{"n":1.9}]}', as('STRUCT(n INT)[]'), '"v[].n"', as('STRUCT(n DOUBLE)[]'), [{ n: 1.9 }]],
+  ['{"v":"22/01/24"}', as('DATE'), 'read.json(path, { dateFormat', { dateFormat: '%d/%m/%y' }, DAY],
+  [
+    'k,v\na,22/01/24 10:00\n',
+    as('TIMESTAMP'),
+    'timestampFormat',
+    { timestampFormat: '%d/%m/%y %H:%M' },
+    TIME,
+  ],
+])('%j with %j gives an error whose remedy works', async (text, how, message, remedy, value) => {
+  await expect(read(text, how)).rejects.toThrow(message)
+  expect(await read(text, { ...how, ...remedy })).toEqual({ values: [value], warnings: [] })
+})
+
+test.each([
+  ['k;v\na;9.5\n', as('DOUBLE', { decimal: ',' }), /Line: 2; column "v" has "9.5"/],
   ['k,v\na,22.01.2024\nb,n/a\n', as('DATE'), /Line: 3.*nullValues: \['', 'n\/a'\]/],
   ['k,v\na,22/01/24\n', as('DATE', { dateFormat: '%d/%m/%Y' }), /"v" has 22\/01\/24/],
   ['k,v\na,soon\n', `from read_csv('/t', types = {v: 'TIMESTAMPTZ'})`, /"v" has "soon"/],
@@ -118,13 +119,10 @@ test.each([
       textOf([...Array(6_000).fill(usual), ...others]),
       `select max(v) as v from read_${format}('/t', schema = {v: '${type}'}, sample_size = 100)`,
     )
-  expect(await late('INT', 1, '007', 1.9)).toEqual({
-    values: [7],
-    warnings: [expect.stringContaining('"v" (1.9)')],
-  })
+  await expect(late('INT', 1, '007', 1.9)).rejects.toThrow('"v" has 1.9')
   await expect(late('DATE', '2024-01-22', '25-03-24')).rejects.toThrow('"v" has 25-03-24')
   for (const usual of format === 'csv' ? ['007', '7.000'] : ['007'])
-    expect((await late('INT', usual, '1.9')).warnings).toContainEqual(expect.stringContaining('"v" (1.9)'))
+    await expect(late('INT', usual, '1.9')).rejects.toThrow('"v" has 1.9')
   expect(await late('INT', '007', '008')).toEqual({ values: [8], warnings: [] })
   await expect(late('DATE', '2024-01-22 10:30:00', '25-03-24')).rejects.toThrow('"v" has 25-03-24')
 })
@@ -141,14 +139,14 @@ test.each([
   expect(await read(text, { ...options, schema }, '/t/v=9.5/a')).toEqual({ values: [9.5], warnings: [] })
 })
 
-test('1.000 after a sample of plain integers gives a warning whose remedy works', async () => {
+test('1.000 after a sample of plain integers gives an error whose remedy works', async () => {
   const late = options =>
     read(
       `k;v\n${'a;0\n'.repeat(6_000)}a;1.000\n`,
       `select max(v) as v from read_csv('/t', schema = {v: 'INT'}, sample_size = 100, ${options})`,
     )
   const remedy = `decimal_separator = ',', thousands = '.'`
-  expect(await late('header = true')).toEqual({ values: [1], warnings: [expect.stringContaining(remedy)] })
+  await expect(late('header = true')).rejects.toThrow(remedy)
   expect(await late(remedy)).toEqual({ values: [1000], warnings: [] })
 })
 

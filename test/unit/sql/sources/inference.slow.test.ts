@@ -129,13 +129,11 @@ describe('clean files give no warning', () => {
 })
 
 test.each([
-  [column('Jan 1 2000', 'Feb 1 2000'), 'dateformat'],
   [column('C', '12', '15'), 'nullstr'],
   [column('12', 'ND', '15', 'ND', '7', '9'), 'nullstr'],
   [column('1200', 'X', '150', 'X', '7', '9'), 'nullstr'],
-  ['k\tv\na\t1.250\nb\t2\n', 'thousands'],
-  ['v\n1.250\n2\n', 'thousands'],
-  ['k,v\n"9,50",1.250\n"1,25",2\n', 'beside decimal commas'],
+  ['k\tv\na\t1.250\nb\t2\n', 'decimal_separator'],
+  ['v\n1.250\n2\n', 'decimal_separator'],
 ])('%j resembles a clean file but still gets a warning about %s', async (content, text) => {
   expect((await ask(content)).warnings).toContainEqual(expect.stringContaining(text))
 })

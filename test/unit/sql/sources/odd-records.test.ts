@@ -1,7 +1,7 @@
 import { text as textOf } from 'node:stream/consumers'
 import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { withEmptiedSpaceLines } from '../../../../src/sql/sources/files/clean-text.ts'
+import { withEmptiedBlankLines } from '../../../../src/sql/sources/files/clean-text.ts'
 import { RecordLimits } from '../../../../src/sql/sources/files/record-limits.ts'
 
 const LINES = [`format = 'newline_delimited'`]
@@ -75,7 +75,7 @@ describe('a CSV line of only spaces', () => {
     for (let first = 0; first <= text.length; first++)
       for (let second = first; second <= text.length; second++) {
         const chunks = [text.subarray(0, first), text.subarray(first, second), text.subarray(second)]
-        expect(await textOf(withEmptiedSpaceLines(chunks))).toBe('\na, \n\n "b\n\n"c\n  \nd",\n\n  e\n')
+        expect(await textOf(withEmptiedBlankLines(chunks))).toBe('\na, \n\n "b\n\n"c\n  \nd",\n\n  e\n')
       }
   })
 

@@ -115,6 +115,7 @@ test.each<[string, Files, string, RegExp]>([
     `select sum(n) from ${SAMPLED}`,
     /Line: 3/,
   ],
+  ['totals', among(CSV, `${CSV}Rome,3\nTotal,5`), `from ${SAMPLED}`, /skip_footer = 1/],
   ['Latin-1', among(CSV, Buffer.from(`${CSV}Köln,3\n`, 'latin1')), `from ${SAMPLED}`, /UTF-8/],
   ['broken JSON', among(JSONL, `${JSONL}{"town":}`), `select sum(n) from '/t'`, /Malformed JSON/],
   ['broken JSON with all columns selected', among(JSONL, `${JSONL}{"town":}`), `from '/t'`, /Malformed JSON/],
@@ -126,8 +127,6 @@ test.each<[string, Files, string, RegExp]>([
 })
 
 test.each<[string, Files, string]>([
-  ['an empty row', among(CSV, `${CSV},\n`), `from ${SAMPLED}`],
-  ['totals', among(CSV, `${CSV}Total,2`), `from ${SAMPLED}`],
   ['a value in an empty column', among('town,n\nOslo,\n', CSV), `from ${SAMPLED}`],
   ['a new field', among('{"a":{"b":1},"c":1}', '{"a":{"d":1},"c":1}'), `select a from '/t'`],
 ])('the warning about %s names the right file among concatenated files', async (_what, files, sql) => {

@@ -78,14 +78,16 @@ test.each([
 })
 
 describe('inference', () => {
-  test.each(['2024-01-02T03:04Z', '2024-01-02 03:04+02', '2024-01-02 03:04 PM', '2024-01-02 03:04 EST'])(
-    'leaves %s a text',
-    async text => {
-      const files = { '/t.csv': csv(text), '/t.json': json(text) }
-      for (const path of Object.keys(files))
-        expect(await read(files, `'${path}'`)).toEqual([`VARCHAR ${text}`])
-    },
-  )
+  test.each([
+    ['2024-01-02T03:04Z', 'TIMESTAMP WITH TIME ZONE 2024-01-02 03:04:00+00'],
+    ['2024-01-02 03:04+02', 'TIMESTAMP WITH TIME ZONE 2024-01-02 01:04:00+00'],
+    ['2024-01-02 03:04 PM', 'TIMESTAMP 2024-01-02 15:04:00'],
+    ['2024-01-02 03:04 EST', 'VARCHAR 2024-01-02 03:04 EST'],
+  ])('reads %s in CSV as %s, and leaves it a text in JSON', async (text, value) => {
+    const files = { '/t.csv': csv(text), '/t.json': json(text) }
+    expect(await read(files, `'/t.csv'`)).toEqual([value])
+    expect(await read(files, `'/t.json'`)).toEqual([`VARCHAR ${text}`])
+  })
 
   test('does not drop the offset of a time beyond the sample', async () => {
     const times = [...Array<string>(40_000).fill('2024-01-02 03:04:05'), '2024-01-02 03:04+02']

@@ -213,44 +213,34 @@ describe('files of one table', () => {
 
 /** Each case has the option that its warning names, and the rows that this option gives without a warning. */
 test.each([
-  [column('25.03.24', '31.12.24'), `dateformat = '%d.%m.%y'`, ['2024-03-25', '2024-12-31']],
   [column('24/03/25', '24/12/31'), `dateformat = '%y/%m/%d'`, ['2024-03-25', '2024-12-31']],
   [column('25-03-24', '31-12-24'), `dateformat = '%d-%m-%y'`, ['2024-03-25', '2024-12-31']],
   [column('01/02/2024'), `dateformat = '%d/%m/%Y'`, ['2024-02-01']],
   [column('12/31/55'), `types = {'v': 'VARCHAR'}`, ['12/31/55']],
-  [column('25 Mar 2025', '1 May 2025'), `dateformat = '%d %b %Y'`, ['2025-03-25', '2025-05-01']],
-  [column('May 1, 2025', 'March 25, 2025'), `dateformat = '%B %d, %Y'`, ['2025-05-01', '2025-03-25']],
-  [column('3/25/2025 1:15 PM'), `timestampformat = '%m/%d/%Y %I:%M %p'`, ['2025-03-25 13:15:00']],
-  ['k;v\na;9,50\na;100,25\n', `decimal_separator = ','`, ['9.5', '100.25']],
-  ['k;v\na;1.234,5\na;7\n', `decimal_separator = ',', thousands = '.'`, ['1234.5', '7.0']],
-  ['k;v\na;1.200\na;950\n', `decimal_separator = ',', thousands = '.'`, ['1200', '950']],
-  [column('1,234.5', '7'), `thousands = ','`, ['1234.5', '7.0']],
+  ['k;v\na;1.200\na;950\n', `decimal_separator = ','`, ['1200', '950']],
   [column('9', 'n/a', '100'), `nullstr = ['', 'n/a']`, ['9', 'null', '100']],
   [column('kg', '9', '100'), `nullstr = ['', 'kg']`, ['null', '9', '100']],
   [column('$5', '$-7.25'), `types = {'v': 'VARCHAR'}`, ['$5', '$-7.25']],
   [column('no', 'no'), `types = {'v': 'VARCHAR'}`, ['no', 'no']],
   [column('0.123456789012345678901'), `types = {'v': 'DECIMAL(38,21)'}`, ['0.123456789012345678901']],
-  [
-    column('2024-01-02 10:00:00.123456789'),
-    `types = {'v': 'TIMESTAMP_NS'}`,
-    ['2024-01-02 10:00:00.123456789'],
-  ],
-  ['k,v\na,1\n,\na,2\n,\n', 'skip_empty_rows = true', ['1', '2']],
-  ['k,v\r\na,1\r\nb,2\r\nTotal,3\r\n\r\n', 'skip_footer = 1', ['1', '2']],
-  ['k, v\n1, Oslo\n2, Rome\n', `delim = ', '`, ['Oslo', 'Rome']],
-  ['Towns,,\nk,v,w\na,Oslo,b\n', 'skip = 1', ['Oslo']],
-  ['Exported,today,,\nk,v,w,x\na,1,b,c\n', 'skip = 1', ['1']],
-  ['```\nk,v\na,1\nb,2\n```\n', `delim = ',', skip = 1, skip_footer = 1`, ['1', '2']],
   ['v,2024\nOslo,5\nRome,7\n', 'header = true', ['Oslo', 'Rome']],
   ['v,1800,1850\nOslo,5,6\n', 'header = true', ['Oslo']],
   ['v,202412,202501\nOslo,5,6\n', 'header = true', ['Oslo']],
-  ['k,v,\na,1,\n', `types = {'column2': 'VARCHAR'}`, ['1']],
   [['k\na\n', 'k,v\na,1\n'], 'union_by_name = true', ['null', '1']],
 ])('the warning about %j suggests %s, which resolves it', async (content, option, rows) => {
   const { warnings } = await ask(content)
   expect(warnings).toEqual([expect.stringMatching(/^\/t\/\d: /)])
   expect(warnings[0]).toContain(option)
   expect(await ask(content, `select v from read_csv('/t', ${option})`)).toMatchObject({ rows, warnings: [] })
+})
+
+test.each([
+  ['TIMESTAMP_NS', '2024-01-02 10:00:00.123456789', '2024-01-02 10:00:00.123456788', '2024-01-02 10:00:00'],
+  ['VARCHAR', '2024-01-02 10:00:00.123456789', '9999-12-31 00:00:00'],
+  ['VARCHAR', '2024-01-02T10:00:00.123456789Z'],
+  ['VARCHAR', '10:00:00.123456789'],
+])('nanoseconds in CSV are kept, as %s: %s', async (types, ...rows) => {
+  expect(await ask(column(...rows), `select v from '/t'`)).toEqual({ rows, types, warnings: [] })
 })
 
 test('a first line of amounts that look like years is read as data, with a warning', async () => {
@@ -266,13 +256,13 @@ test('an explicit dateformat does not read a two-digit year as a four-digit one'
   )
 })
 
-test('1.200 in a file with decimal commas is read as 1200, and the comma values stay text', async () => {
+test('1.200 in a file with decimal commas is read as 1200', async () => {
   const { rows, warnings } = await ask(
     'price;pieces\n9,50;1.200\n100,25;950\n',
     `select min(price), sum(pieces) from '/t'`,
   )
-  expect(rows).toEqual(['100,25|2150.0'])
-  expect(warnings.map(text => /"(\w+)"/.exec(text)[1])).toEqual(['price', 'pieces'])
+  expect(rows).toEqual(['9.5|2150'])
+  expect(warnings).toEqual([])
 })
 
 describe('a value after the sample for type inference', () => {
@@ -303,6 +293,8 @@ describe('a value after the sample for type inference', () => {
     ['25/03/2024', '25/03/24', 'VARCHAR'],
     ['25/03/2024', '03/25/2024', 'VARCHAR'],
     ['10:00:00', '10:00:00+02', 'VARCHAR'],
+    ['2025-01-02 10:00:00', '2025-01-02 10:00:00.123456789', 'TIMESTAMP_NS'],
+    ['2025-01-02 10:00:00.123456789', '2025-01-02 17:30:00+09:00', 'TIMESTAMPTZ', '2025-01-02 08:30:00+00'],
     ['2025-01-02 10:00:00', '2025-01-02 17:30:00+09:00', 'TIMESTAMPTZ', '2025-01-02 08:30:00+00'],
     ['2025-01-02 10:00:00', '2025-01-02 17:30:00.123-05', 'TIMESTAMPTZ', '2025-01-02 22:30:00.123+00'],
   ])(
@@ -400,7 +392,7 @@ describe('a value after the sample for type inference', () => {
 
   test('gets VARCHAR suggested if it has a point in a column of decimal commas', async () => {
     const sql = last('read_csv', `sample_size = 100, decimal_separator = ','`)
-    await expect(ask(csv('"1,5"', '1.200'), sql)).rejects.toThrow(`types = {'v': 'VARCHAR'}`)
+    await expect(ask(csv('"1,5"', '1.25'), sql)).rejects.toThrow(`types = {'v': 'VARCHAR'}`)
   })
 
   test('that is a new field of a returned struct gets a warning', async () => {

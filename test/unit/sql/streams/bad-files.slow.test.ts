@@ -217,7 +217,7 @@ describe('CSV', () => {
     ['a DataFrame', (mesh, paths) => mesh.read.csv(paths)],
     ['an RDD', (mesh, paths) => mesh.csv(paths, { header: true, types: true })],
   ])('validate does not repeat a warning of %s', async (_, reader) => {
-    const { load, read, warnings } = inbox({ '/in/1': 'id,v\n1,"2,5"\n' }, reader)
+    const { load, read, warnings } = inbox({ '/in/1': 'id,v\n1,"2,500"\n' }, reader)
     await load({ validate: read })
     expect(warnings).toEqual([expect.stringContaining('decimal')])
   })

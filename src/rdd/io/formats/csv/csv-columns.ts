@@ -1,20 +1,39 @@
+import { badContent } from '../../../../base/content/bad-content.ts'
 import { totalLabel } from '../../untidy/classifier.ts'
+import { readIsoDate } from './csv-dates.ts'
+import {
+  ambiguityText,
+  givenEvidence,
+  inferNotations,
+  namedMarks,
+  withUsualThousands,
+  type Ambiguity,
+  type Evidence,
+  type Notation,
+  type SampledFile,
+} from './csv-notation.ts'
 import {
   columnLabel,
-  codeWarning,
   serialDateWarning,
+  spelt,
   textWarning,
-  POINT_OR_THOUSANDS,
-  provenDecimal,
-  shown,
   typeOption,
   type ColumnKey,
   type ColumnSample,
   type CsvWarning,
 } from './csv-warnings.ts'
-import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { isInferring, type CommonSchema, type CsvOptions } from './csv-options.ts'
 import { isEmpty } from './csv-shape.ts'
-import { inferType, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
+import { isSavedFile } from './csv-structure.ts'
+import { inferType, strictReaders, type CsvType, type ValueNotation } from './csv-types.ts'
+
+const DECLARED = {
+  number: 'number',
+  bigint: 'number',
+  date: 'date',
+  string: 'other',
+  boolean: 'other',
+} as const
 
 /** The type of a column, and where it comes from. */
 export interface CsvColumn {
@@ -22,10 +41,15 @@ export interface CsvColumn {
   type: CsvType
   /** `none`: the type was to be inferred, but no sample has a value. */
   source: 'options' | 'sample' | 'none'
+  /** How it writes numbers or dates, by the options or the sample. */
+  notation: ValueNotation
+  /** Set if the values have several readings. */
+  ambiguity?: Ambiguity
 }
 
 /** The beginning of a file, from which types are inferred. */
 export interface CsvSample {
+  path: string
   names: readonly string[] | undefined
   delimiter: string
   /** After `trim` and `skipEmpty` are applied. */
@@ -33,80 +57,109 @@ export interface CsvSample {
 }
 
 /**
- * Chooses the type of each column of one CSV file, from the options and a sample of its first records, and warns of
- * doubtful choices. A declared type always wins, and a column that is text in other sampled files is text here too.
+ * Chooses the type and notation of each column of one CSV file, from the options and a sample of its first records, and
+ * warns of doubtful choices. A declared type always wins, and a column that is text in other sampled files is text here too.
  */
 export class CsvColumns {
   readonly all: readonly CsvColumn[]
+  /** The input of the inference of notations. */
+  readonly sampled: SampledFile
   readonly #sample: CsvSample
   readonly #options: CsvOptions
-  readonly #readers: ValueReaders
   readonly #common: ReadonlyMap<ColumnKey, CsvType>
   readonly #samples: readonly ColumnSample[]
-  /** The decimal separator that the options name, or that the sample proves. */
-  readonly #decimal: '.' | ',' | undefined
 
-  constructor(sample: CsvSample, options: CsvOptions, common: CommonTypes) {
+  constructor(sample: CsvSample, options: CsvOptions, common: CommonSchema) {
     this.#sample = sample
     this.#options = options
-    this.#readers = strictReaders(options)
-    this.#common = new Map(common)
+    this.#common = new Map(common.types)
     this.#samples = columnSamples(sample, options)
-    this.#decimal = options.decimal ?? (options.thousands === ',' ? '.' : provenDecimal(this.#samples))
-    this.all = this.#samples.map((each, index) => this.#column(each, index))
+    const columns = this.#samples.map(({ key, values }, index) => {
+      const named = namedType(options, key, index) ?? (isInferring(options) ? undefined : 'string')
+      const isIso = values.every(value => readIsoDate(value) !== undefined)
+      return { values: isIso ? [] : values, declared: named && DECLARED[named] }
+    })
+    const delimiter = columns.length > 1 ? sample.delimiter : undefined
+    this.sampled = { columns, delimiter, isSaved: isSavedFile(sample.path) }
+    const given = givenEvidence(options, options.dateFormat)
+    const notations = inferNotations(this.sampled, given, common.evidence)
+    // A column of small integers may have fractions or thousands later.
+    const usual = notations.find(each => each?.kind === 'number' && each.decimal === ',')
+    this.all = this.#samples.map((each, index) => {
+      const isPlain = usual !== undefined && each.values.every(value => /^-?\d+$/.test(value))
+      return this.#column(each, index, notations[index] ?? (isPlain ? usual : undefined))
+    })
   }
 
-  /** The file has decimal commas that no option names, so `1.200` must not be inferred to be 1.2. */
-  get refusesPoints(): boolean {
-    return this.#decimal === ',' && this.#options.decimal === undefined
+  /** The same columns, as the other files help to read them. */
+  beside(evidence: Evidence): CsvColumns {
+    const isOpen = this.all.some(({ ambiguity }) => ambiguity !== undefined) || evidence.decimal === ','
+    return isOpen ? new CsvColumns(this.#sample, this.#options, { evidence }) : this
+  }
+
+  /** @throws BAD_CONTENT for a column that is declared as numbers or dates, but has several readings as such */
+  checkDeclared(): void {
+    for (const { key, source, ambiguity } of this.all)
+      if (source === 'options' && ambiguity !== undefined)
+        throw badContent(this.#sample.path, `${columnLabel(key)}: ${ambiguityText(ambiguity, spelt)}`)
+  }
+
+  /** Why a value after the sample, such as `1.200`, is no number of its column. Undefined if it has one reading. */
+  ambiguityOf(column: CsvColumn, value: string): Ambiguity | undefined {
+    const { values } = this.sampled.columns[this.all.indexOf(column)]!
+    const columns = [...this.sampled.columns, { values: [...values, value] }]
+    const notation = inferNotations({ ...this.sampled, columns }, givenEvidence(this.#options)).at(-1)
+    return notation?.kind === 'ambiguous' ? notation : undefined
   }
 
   /** Warnings about the inferred types. */
   warnings(): CsvWarning[] {
-    // A total row has a warning of its own.
+    // The label of a total says nothing about its column.
     const last = this.#sample.records.findLast(values => !isEmpty(values)) ?? []
     const total = totalLabel(last) ? last : undefined
     return this.all.flatMap((column, index) => {
       const { key, type, source } = column
-      // A declared type does not resolve whether a point separates thousands.
-      if (source !== 'sample' && !(type === 'number' && this.refusesPoints)) return []
+      if (source !== 'sample') return []
       const all = this.#samples[index]!.values
       const values = total === undefined ? all : all.filter(value => value !== total[index])
-      const warning = this.#warning({ key, values }, column, index) ?? this.#mismatch(key, type)
+      const warning = this.#warning({ key, values }, column) ?? this.#mismatch(key, type)
       return warning === undefined ? [] : [warning]
     })
   }
 
-  #column({ key, values }: ColumnSample, index: number): CsvColumn {
-    const named = namedType(this.#options, key, index)
-    if (named !== undefined || !isInferring(this.#options))
-      return { key, type: named ?? 'string', source: 'options' }
+  #column({ key, values }: ColumnSample, index: number, inferred: Notation | undefined): CsvColumn {
+    const options = this.#options
+    const named = namedType(options, key, index) ?? (isInferring(options) ? undefined : 'string')
     const common = this.#common.get(key)
-    const isText =
-      common === 'string' || (this.refusesPoints && values.some(value => POINT_OR_THOUSANDS.test(value)))
-    const type = isText ? 'string' : (inferType(values, this.#readers) ?? common)
-    return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample' }
+    const given = strictReaders(options)
+    // The options win wherever they read all values.
+    const isRead = (type: CsvType): boolean => values.every(value => given[type](value) !== undefined)
+    const isSettled = options.dateFormat !== undefined && (named === 'date' || isRead('date'))
+    const found = isSettled && inferred?.kind !== 'number' ? undefined : inferred
+    const notation = { ...options, ...valueNotation(found, options) }
+    if (found?.kind === 'ambiguous')
+      return {
+        key,
+        type: named ?? 'string',
+        source: named ? 'options' : 'sample',
+        notation,
+        ambiguity: found,
+      }
+    if (named !== undefined) return { key, type: named, source: 'options', notation }
+    const type = common === 'string' ? common : (inferType(values, strictReaders(notation)) ?? common)
+    return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample', notation }
   }
 
-  #warning(sample: ColumnSample, { type, source }: CsvColumn, index: number): CsvWarning | undefined {
+  #warning(sample: ColumnSample, { type, notation, ambiguity }: CsvColumn): CsvWarning | undefined {
     const { key, values } = sample
-    const isNamed = source === 'options'
-    const own = type === 'string' ? inferType(values, this.#readers) : type
-    if (own === 'string') return textWarning(sample, this.#readers, this.#options)
-    if (own !== 'number' || values.length === 0) return undefined
-    const pattern = this.ambiguousNumbers(index)
-    const ambiguous = pattern && values.find(value => pattern.test(value))
-    if (ambiguous !== undefined) return pointWarning(key, type, ambiguous)
-    return type === 'number' && !isNamed ? (codeWarning(sample) ?? serialDateWarning(sample)) : undefined
-  }
-
-  /** Matches values such as `1.200`. Undefined unless the sample suggests that a point separates thousands in this column. */
-  ambiguousNumbers(index: number): RegExp | undefined {
-    if (this.#decimal !== undefined && !this.refusesPoints) return undefined
-    // Semicolons come from countries with decimal commas. And no program prints both 950 and 1.200 as decimals.
-    if (this.refusesPoints || this.#sample.delimiter === ';') return POINT_OR_THOUSANDS
-    const hasShortWhole = this.#samples[index]!.values.some(value => /^-?[1-9]\d{0,2}$/.test(value))
-    return hasShortWhole ? /^-?[1-9]\d{0,2}\.\d\d0$/ : undefined
+    if (ambiguity !== undefined) {
+      const text = `${columnLabel(key)} is read as text, because ${ambiguityText(ambiguity, spelt)}`
+      return [`csv column ${key}`, `${text}. ${typeOption(key, 'string')} keeps it text`]
+    }
+    if (type === 'number') return values.length === 0 ? undefined : serialDateWarning(sample)
+    const readers = strictReaders(notation)
+    const isText = type === 'string' && inferType(values, readers) === 'string'
+    return isText ? textWarning(sample, readers, this.#options) : undefined
   }
 
   /** Only a file that was not sampled can differ from the others. */
@@ -118,16 +171,10 @@ export class CsvColumns {
   }
 }
 
-export function pointWarning(key: ColumnKey, type: CsvType, value: string): CsvWarning {
-  const text = `${columnLabel(key)} is read as ${type === 'number' ? 'numbers' : 'text'}, but ${pointAdvice(value)}`
-  return [`csv column ${key}`, text]
-}
-
-export function pointAdvice(value: string): string {
-  return (
-    `${shown(value)} may be ${value.replace('.', '')} or ${Number(value)}. Pass { decimal: ',', thousands: '.' } for the first, ` +
-    `or { decimal: '.' } for the second`
-  )
+function valueNotation(notation: Notation | undefined, { thousands }: CsvOptions): ValueNotation {
+  if (notation?.kind === 'date') return { dateFormat: notation.format }
+  if (notation?.kind !== 'number' || thousands !== undefined) return {}
+  return namedMarks(withUsualThousands(notation))
 }
 
 function columnSamples({ names, records }: CsvSample, options: CsvOptions): ColumnSample[] {

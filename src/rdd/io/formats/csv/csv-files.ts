@@ -1,8 +1,9 @@
 import { hasCode } from '../../../../base/errors.ts'
 import { damageOf, isTruncation } from '../corrupt-files.ts'
-import type { CsvColumn } from './csv-columns.ts'
+import type { CsvColumn, CsvColumns } from './csv-columns.ts'
 import { CsvInput } from './csv-input.ts'
-import type { CommonTypes, CsvOptions } from './csv-options.ts'
+import { commonEvidence } from './csv-notation.ts'
+import type { CommonSchema, CsvOptions } from './csv-options.ts'
 import type { CsvType } from './csv-types.ts'
 import type { FileInput } from '../file-input.ts'
 
@@ -17,32 +18,37 @@ export async function csvDelimiter(input: FileInput, options: CsvOptions): Promi
 }
 
 /** Infers one type per column across files. Files without values are ignored, and conflicts widen to string. */
-export async function commonTypes(inputs: readonly FileInput[], options: CsvOptions): Promise<CommonTypes> {
+export async function commonSchema(
+  inputs: readonly FileInput[],
+  options: CsvOptions,
+): Promise<Required<CommonSchema>> {
   const count = Math.min(inputs.length, SAMPLED.filesMax)
   const sampled = Array.from(
     { length: count },
     (_, i) => inputs[Math.round((i * (inputs.length - 1)) / Math.max(1, count - 1))]!,
   )
   const sampleBytes = Math.floor(SAMPLED.bytes / count)
-  const samples: Sample[] = []
+  const found = new Map<FileInput, CsvColumns>()
   for (let at = 0; at < count; at += SAMPLED.atOnce) {
     const heads = sampled.slice(at, at + SAMPLED.atOnce).map(input =>
-      new CsvInput(input, options).head([], sampleBytes).catch((error: unknown) => {
+      new CsvInput(input, options).head({}, sampleBytes).catch((error: unknown) => {
         // The task that reads the file reports it.
         if (!hasCode(error, 'BAD_CONTENT')) throw error
       }),
     )
     for (const [i, head] of (await Promise.all(heads)).entries())
-      samples.push({
-        input: sampled[at + i]!,
-        columns: head?.columns.all.filter(({ source }) => source === 'sample') ?? [],
-      })
+      if (head !== undefined) found.set(sampled[at + i]!, head.columns)
   }
+  const evidence = commonEvidence(Array.from(found.values(), columns => columns.sampled))
+  const samples = Array.from(found, ([input, columns]) => ({
+    input,
+    columns: columns.beside(evidence).all.filter(({ source }) => source === 'sample'),
+  }))
   const types = new Map<string | number, CsvType>()
   const trusted = options.ignoreCorruptFiles === true ? await withoutGarbled(samples) : samples
   for (const { key, type } of trusted.flatMap(({ columns }) => columns))
     types.set(key, (types.get(key) ?? type) === type ? type : 'string')
-  return [...types]
+  return { types: [...types], evidence }
 }
 
 interface Sample {

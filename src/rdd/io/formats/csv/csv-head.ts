@@ -1,10 +1,12 @@
+import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
-import type { CsvWarning } from './csv-warnings.ts'
-import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { caseWarnings, spelt, type CsvWarning } from './csv-warnings.ts'
+import { isInferring, type CommonSchema, type CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
-import { emptyWarning, headerWarnings, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
+import { isEmpty, lineCount, offsetAfterLines } from './csv-shape.ts'
+import { doubtText, inferStructure, isSavedFile, type CsvStructure } from './csv-structure.ts'
 
 /** The dialect and schema derived from the start of a file. Every task derives the same. */
 export interface CsvHead {
@@ -16,8 +18,9 @@ export interface CsvHead {
   /** The number of trailing columns that are skipped, because they have neither a name nor values. */
   skippedColumns: number
   columns: CsvColumns
-  /** Suggests options that fit the file better. */
-  shapeAdvice(): string | undefined
+  /** The options of these names, or what the file suggests without them. */
+  trim: boolean
+  skipEmpty: boolean
   warnings(): CsvWarning[]
 }
 
@@ -45,57 +48,48 @@ export function uniqueNames(given: readonly string[]): string[] {
 /**
  * @param text The first records of a file.
  * @param isAll The text is the whole file.
- * @throws CsvError
+ * @throws CsvError, and BAD_CONTENT for a file with two readings
  */
-export function headOf(text: string, isAll: boolean, options: CsvOptions, common: CommonTypes): CsvHead {
-  const { header = false, skip = 0, quote = '"', escape = quote } = options
-  // Excel takes the delimiter from such a first line.
-  const declared = header ? /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i.exec(text)?.[1] : undefined
-  const skipped = Math.max(skip, declared === undefined ? 0 : 1)
-  const start = offsetAfterLines(text, skipped)
-  const body = text.slice(start)
-  const delimiter = options.delimiter ?? declared ?? (header ? delimiterOf(body) : ',')
-  const syntax = { delimiter, quote, escape }
-  const parser = new CsvParser(text, syntax, start)
-  const advice = (): string | undefined => (header ? shapeAdvice(body, syntax, options, skipped) : undefined)
-  const given = header ? (nextRecord(parser, options) ?? []) : undefined
+export function headOf(
+  path: string,
+  text: string,
+  isAll: boolean,
+  given: CsvOptions,
+  common: CommonSchema,
+): CsvHead {
+  const { header = false, quote = '"', escape = quote } = given
+  const isSaved = isSavedFile(path)
+  const structure = header ? structureOf(path, text, given) : undefined
+  const { trim = structure?.isPadded ?? false, skipEmpty = header && !isSaved } = given
+  const options = { ...given, trim, skipEmpty }
+  const delimiter = structure?.syntax.delimiter ?? given.delimiter ?? ','
+  // A query saves the NULL of its only column as an empty line.
+  const keepsEmptyLines = isSaved && structure?.width === 1
+  const syntax = { delimiter, quote, escape, isPadded: trim, keepsEmptyLines }
+  const parser = new CsvParser(text, syntax, offsetAfterLines(text, structure?.skip ?? given.skip ?? 0))
+  const trimsNames = given.trim ?? !isSaved
+  const written = header ? (nextRecord(parser, { trim: trimsNames, skipEmpty }) ?? []) : undefined
   const dataStart = Math.min(parser.position, text.length)
   // The last line may lack a line break.
   const lines = lineCount(text, dataStart) + (dataStart > 0 && !/[\r\n]/.test(text[dataStart - 1]!) ? 1 : 0)
   const records = isDropping(options)
-    ? wellFormedSample(text.slice(dataStart), syntax, given ?? options.columns, isAll, options)
+    ? wellFormedSample(text.slice(dataStart), syntax, written ?? options.columns, isAll, options)
     : sampleOf(parser, isAll, options)
-  const unused = given === undefined ? 0 : unusedColumns(given, records)
-  const skippedColumns = options.skipEmpty === true ? unused : 0
+  const skippedColumns = written !== undefined && skipEmpty ? unusedColumns(written, records) : 0
   const names =
-    given === undefined ? options.columns : uniqueNames(given.slice(0, given.length - skippedColumns))
-  const columns = new CsvColumns({ names, delimiter, records }, options, common)
-  const warnings = (): CsvWarning[] => {
-    const shape = advice()
-    // With a wrong header, other warnings would be noise.
-    if (shape !== undefined) return [['csv shape', shape]]
-    const found = [...headerWarnings(given ?? [], options), ...columns.warnings()]
-    if (unused > 0 && options.skipEmpty === undefined)
-      found.push(
-        emptyWarning(`its lines end with a delimiter, which makes the empty column "${names!.at(-1)}"`),
-      )
-    return found
-  }
-  return { syntax, lines, names, skippedColumns, columns, shapeAdvice: advice, warnings }
+    written === undefined ? options.columns : uniqueNames(written.slice(0, written.length - skippedColumns))
+  const columns = new CsvColumns({ path, names, delimiter, records }, given, common)
+  const warnings = (): CsvWarning[] => [...caseWarnings(written ?? [], options), ...columns.warnings()]
+  return { syntax, lines, names, skippedColumns, columns, trim, skipEmpty, warnings }
 }
 
-/** The offset after the first `lines` lines. */
-export function offsetAfterLines(text: string, lines: number): number {
-  const lineEnd = /\r\n|\n|\r/g
-  for (let line = 0; line < lines; line++) if (!lineEnd.test(text)) return text.length
-  return lineEnd.lastIndex
-}
-
-/** Excel uses semicolons in locales with decimal commas, and tabs in its text export. */
-function delimiterOf(text: string): string {
-  const firstLine = /^[\r\n]*((?:"(?:[^"]|"")*"|[^\r\n"]|")*)/.exec(text)?.[1] ?? ''
-  const outsideQuotes = firstLine.replaceAll(/"(?:[^"]|"")*"/g, '')
-  return [',', '\t', ';'].find(each => outsideQuotes.includes(each)) ?? ','
+function structureOf(path: string, text: string, options: CsvOptions): CsvStructure {
+  const { delimiter, quote = '"', escape, skip, multiLine } = options
+  const trustsQuotes = options.quote !== undefined || multiLine !== undefined || isDropping(options)
+  const given = { delimiter, quote, escape, skip, header: true, trustsQuotes, isSaved: isSavedFile(path) }
+  const structure = inferStructure(text, given)
+  if (structure.doubt !== undefined) throw badContent(path, doubtText(structure.doubt, spelt))
+  return structure
 }
 
 function nextRecord(parser: CsvParser, { trim, skipEmpty }: CsvOptions): string[] | undefined {

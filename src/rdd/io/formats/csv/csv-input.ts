@@ -7,10 +7,10 @@ import { LineText } from '../../../task/blocks/line-text.ts'
 import { newlinesIn } from '../../../task/blocks/line-location.ts'
 import { DROP_ADVICE, isDropping } from '../bad-record-options.ts'
 import { wholeLines } from '../corrupt-files.ts'
-import { offsetAfterLines, headOf, type CsvHead } from './csv-head.ts'
-import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { headOf, type CsvHead } from './csv-head.ts'
+import { isInferring, type CommonSchema, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'
-import { lineCount } from './csv-shape.ts'
+import { lineCount, offsetAfterLines } from './csv-shape.ts'
 import type { FileInput } from '../file-input.ts'
 
 /** The parse chunk size: large enough to amortize a call, small enough to need little memory. */
@@ -29,6 +29,8 @@ const HEAD_BYTES_MAX = 64 * 2 ** 20
 export interface RecordText {
   text: string
   start: number
+  /** No text follows in the range. Unset if that was not known yet. */
+  isLast?: boolean
 }
 
 /**
@@ -52,7 +54,7 @@ export class CsvInput {
   }
 
   /** Inspects the first records of the file: the same bytes, whichever range a task reads and however they arrive. */
-  async head(common: CommonTypes = [], sampleBytes: number = PARSE_BYTES): Promise<CsvHead> {
+  async head(common: CommonSchema = {}, sampleBytes: number = PARSE_BYTES): Promise<CsvHead> {
     const gathered: Uint8Array[] = []
     let bytes = 0
     let limit = sampleBytes
@@ -89,10 +91,10 @@ export class CsvInput {
     return end > 0 && end >= least ? start + end : 0
   }
 
-  async #headOf(bytes: Buffer, isAll: boolean, common: CommonTypes): Promise<CsvHead> {
+  async #headOf(bytes: Buffer, isAll: boolean, common: CommonSchema): Promise<CsvHead> {
     const text = this.#reader(true, () => {})(bytes)
     try {
-      const head = headOf(text, isAll, this.#options, common)
+      const head = headOf(this.#input.path, text, isAll, this.#options, common)
       this.#above = { lines: head.lines, bytes: bytesOfLines(bytes, head.lines) }
       // `recordTexts` skips these lines, so their encoding errors are reported here.
       if (this.#input.start === 0)
@@ -134,7 +136,13 @@ export class CsvInput {
     }
     const last = cutter.end()
     if (quotes.isOpen && !this.#isWhole) throw this.openAtEnd(`; if the quote is a mistake, ${DROP_ADVICE}`)
-    if (last.length > 0) yield { text: reader(last), start: at }
+    if (last.length > 0) yield { text: reader(last), start: at, isLast: true }
+  }
+
+  /** The whole file in UTF-8, whichever range is read. */
+  wholeText(): AsyncIterable<Uint8Array> {
+    const { path, sizeBytes } = this.#input
+    return textBytes(path, this.#input.bytes(0, sizeBytes), { ...this.#options, strict: false })
   }
 
   /** Up to `bytes` of the text after the range. */

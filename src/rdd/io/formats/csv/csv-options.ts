@@ -1,12 +1,13 @@
 import type { TextDecodingOptions } from '../../../../base/content/text-bytes.ts'
 import type { BadRecordOptions } from '../bad-record-options.ts'
 import { filenameFault } from '../folder-columns.ts'
+import type { Evidence } from './csv-notation.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
 /**
- * Options of `csv`. If a file appears to need an option that is not set, its values are read as written, and a warning
- * names the option. To keep that reading without the warning, pass the option's default, or declare the column's type.
+ * Options of `csv`. With `header`, the delimiter and a title are inferred, and with `types` the notation of numbers and
+ * dates. An option replaces that inference.
  */
 export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecordOptions {
   /**
@@ -18,8 +19,8 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
   /** Column names for files without a header, so that rows are objects. */
   columns?: readonly string[]
   /**
-   * The ASCII character between values. If it is not set and `header` is true, a first line `sep=;` sets it for that
-   * file, and so does a header that has tabs or semicolons but no unquoted comma.
+   * The ASCII character between values. If it is not set and `header` is true, a comma, tab, semicolon or `|` is
+   * detected for each file, or taken from a first line such as `sep=;`.
    * @default ','
    */
   delimiter?: string
@@ -57,24 +58,36 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
   /** Values to read as null in columns of any type, such as `['n/a']`. @default [] */
   nullValues?: readonly string[]
   /**
-   * The number of lines to skip at the start of each file, such as a title above the header; at most 10,000.
-   * @default 0
+   * The number of lines to skip at the start of each file; at most 10,000.
+   * @default with `header`, the lines of a title above it; otherwise 0
    */
   skip?: number
   /**
    * The number of non-empty rows to skip at the end of each file, such as a total; at most 10,000. They must all be in
-   * the file's last partition.
+   * the file's last partition. Unless it is set, a last row such as `Total` with the sums of the rows above fails the job.
    * @default 0
    */
   skipFooter?: number
-  /** Skips rows of only delimiters, and trailing columns that have neither a name nor values. @default false */
+  /**
+   * Skips rows of only delimiters, and trailing columns that have neither a name nor values.
+   * @default true with `header`, except in the `part-` files of a save
+   */
   skipEmpty?: boolean
-  /** Removes the spaces around names and values, including quoted ones. @default false */
+  /**
+   * Removes the spaces around names and values, including quoted ones.
+   * @default with `header`: for names, and for values if a space follows each delimiter
+   */
   trim?: boolean
 }
 
 /** The types that samples of several files have in common, by the name or the position of the column. */
 export type CommonTypes = readonly (readonly [column: string | number, type: CsvType])[]
+
+/** What the samples of all files show together. */
+export interface CommonSchema {
+  types?: CommonTypes
+  evidence?: Evidence
+}
 
 export function isInferring({ types, infer }: CsvOptions): boolean {
   return types === true || infer === true

@@ -7,6 +7,10 @@ export interface CsvSyntax {
   quote: string
   /** Escapes a quote in a quoted value: the quote itself (RFC 4180), or a backslash as in Spark. */
   escape: string
+  /** Spaces may stand between a delimiter and a quote. */
+  isPadded?: boolean
+  /** An empty line is a record of one empty value. */
+  keepsEmptyLines?: boolean
 }
 
 /** Given the first value of a record, marks the positions of later ones that may be left empty. */
@@ -74,7 +78,7 @@ export class CsvParser {
     const text = this.#text
     while (this.#at < text.length) {
       const end = this.#lineEnd(this.#at)
-      if (end === this.#at) {
+      if (end === this.#at && this.#syntax.keepsEmptyLines !== true) {
         this.#at = this.#afterLineBreak(end)
         continue
       }
@@ -93,11 +97,12 @@ export class CsvParser {
 
   #quotedRecord(unreadAfter?: UnreadValues): string[] {
     const text = this.#text
-    const { delimiter, quote } = this.#syntax
+    const { delimiter, quote, isPadded } = this.#syntax
     const values: string[] = []
     let unread: readonly boolean[] | undefined
     for (;;) {
       if (values.length === 1) unread = unreadAfter?.(values[0]!)
+      if (isPadded === true) while (text[this.#at] === ' ') this.#at++
       if (text.startsWith(quote, this.#at)) values.push(this.#quotedValue())
       else {
         const lineEnd = this.#lineEnd(this.#at)

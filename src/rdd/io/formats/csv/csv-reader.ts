@@ -4,10 +4,13 @@ import type { CsvWarning } from './csv-warnings.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type RecordText } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import type { Evidence } from './csv-notation.ts'
 import { CsvError, CsvParser, UnclosedQuote } from './csv-parser.ts'
 import { CsvRecords, MULTI_LINE_CHARS_MAX, RecordCrossesRange, type CsvRecord } from './csv-records.ts'
 import { CsvRows } from './csv-rows.ts'
 import { isEmpty } from './csv-shape.ts'
+import { isSavedFile } from './csv-structure.ts'
+import { totalFault } from './csv-total.ts'
 import type { FileInput, FileReader } from '../file-input.ts'
 import { pathColumns } from '../folder-columns.ts'
 
@@ -28,31 +31,44 @@ interface Reading {
   maker: CsvRows
   /** The rows to skip at the end of this range. */
   footerRows: number
+  /** Call it after the last record, and before its row is yielded if possible. @throws BAD_CONTENT for a row of totals */
+  checkTotal: () => Promise<void>
 }
 
 /**
  * The reader behind `csv()`, which each task calls for its range of a file. The range must begin and end at record
  * boundaries. `CsvInput` supplies the text, `CsvParser` splits it into records, and `CsvRows` converts these to rows.
  */
-export function csvReader(options: CsvOptions, common: CommonTypes = []): FileReader {
+export function csvReader(options: CsvOptions, types: CommonTypes = [], evidence: Evidence = {}): FileReader {
+  const common = { types, evidence }
   const { header = false, skip = 0, skipFooter = 0 } = options
-  const isHeadNeeded = header || skip > 0 || isInferring(options)
+  const isHeadNeeded = header || skip > 0 || isInferring(options) || typeof options.types === 'object'
   return async function* (input) {
     const text = new CsvInput(input, options)
-    const head = isHeadNeeded ? await text.head(common) : headOf('', false, options, common)
+    const head = isHeadNeeded ? await text.head(common) : headOf(input.path, '', false, options, common)
+    head.columns.checkDeclared()
     const warn = ([topic, message]: CsvWarning): void => input.warn(topic, message)
     if (input.start === 0) head.warnings().forEach(warn)
     const { added, check } = pathColumns(input.path, options)
     check(name => head.names?.includes(name) === true)
     const maker = new CsvRows(head, options, added, warn, input.pruning?.fields)
     const isLast = input.end === input.sizeBytes && input.isTruncated !== true
-    const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0 }
+    let mayHaveTotal = isLast && header && options.skipFooter === undefined && !isSavedFile(input.path)
+    const checkTotal = async (): Promise<void> => {
+      const fault =
+        mayHaveTotal && (await totalFault(maker.last, () => text.wholeText(), head.syntax, head.lines))
+      mayHaveTotal = false
+      if (fault)
+        throw badContent(input.path, `${fault}; { skipFooter: 1 } skips it, and { skipFooter: 0 } keeps it`)
+    }
+    const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0, checkTotal }
     const isFooterWhole = yield* isDropping(options) ? wellFormedRows(reading, options) : allRows(reading)
     if (!isFooterWhole && input.start > 0)
       throw badContent(
         input.path,
         `the rows that { skipFooter } skips begin before its last partition: store it again with another partition size`,
       )
+    await checkTotal()
     if (isLast) maker.end(input.start === 0)
   }
 }
@@ -64,6 +80,7 @@ async function* allRows({
   head,
   maker,
   footerRows,
+  checkTotal,
 }: Reading): AsyncGenerator<unknown[], boolean, undefined> {
   const footer = footerRows > 0 ? new Footer<HeldRecord>(footerRows) : undefined
   for await (const source of text.recordTexts(head)) {
@@ -87,6 +104,7 @@ async function* allRows({
       const isBrokenOff = error instanceof UnclosedQuote && input.isTruncated === true
       if (!isBrokenOff) throw await text.malformed(source, error.position, error)
     }
+    if (source.isLast === true) await checkTotal()
     yield rows
   }
   return footer?.isWhole ?? true

@@ -1,26 +1,29 @@
 import { narrower, recordBuilder, type RecordBuilder } from '../../../../rows/index.ts'
 import { loneHeaderWarning, TOTAL_LABEL, totalLabel } from '../../untidy/classifier.ts'
 import { isDropping } from '../bad-record-options.ts'
-import { pointAdvice, pointWarning, type CsvColumn } from './csv-columns.ts'
+import type { CsvColumn } from './csv-columns.ts'
 import {
   columnLabel,
   dateFormatOptions,
   validDateFormats,
-  notationOption,
   notationsOf,
-  POINT_OR_THOUSANDS,
   shown,
+  spelt,
   typeOption,
   type CsvWarning,
 } from './csv-warnings.ts'
 import type { CsvHead } from './csv-head.ts'
 import { isInferring, type CsvOptions } from './csv-options.ts'
 import { CsvError, type UnreadValues } from './csv-parser.ts'
-import { emptyWarning, isEmpty, totalWarning } from './csv-shape.ts'
-import { inferType, lenientReaders, strictReaders, type ValueReaders } from './csv-types.ts'
+import { ambiguityText } from './csv-notation.ts'
+import { isEmpty } from './csv-shape.ts'
+import { inferType, lenientReaders, strictReaders } from './csv-types.ts'
 import { isRounded } from '../exact-number.ts'
 
 type Reader = (text: string) => unknown
+
+/** Matches `1.200`, which is 1.2 or 1200. */
+const POINT_OR_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/
 
 /**
  * Converts parsed records (arrays of strings) to the rows that `csvReader` yields, with the names and types of the
@@ -31,8 +34,6 @@ export class CsvRows {
   readonly #options: CsvOptions
   readonly #partitionValues: unknown
   readonly #warn: (warning: CsvWarning) => void
-  readonly #strict: ValueReaders
-  readonly #lenient: ValueReaders
   /** Undefined if no value is converted. */
   readonly #readers: (Reader | undefined)[] | undefined
   /** The positions of the columns that rows have. Undefined for all. */
@@ -42,8 +43,8 @@ export class CsvRows {
   /** For the parser: the values that `rowOf` ignores, unless malformed records are dropped. */
   readonly unreadAfter: UnreadValues | undefined
   #build: RecordBuilder | undefined
-  #warnsOfEmpty: boolean
-  #last: readonly string[] = []
+  /** The values of the last record that was not empty. */
+  last: readonly string[] = []
   /** Whether errors suggest an option, which costs far more than converting a row. */
   givesAdvice = true
 
@@ -61,12 +62,9 @@ export class CsvRows {
       ? narrower({ fields: [...fields] }, 'folders')(partitionValues)
       : partitionValues
     this.#warn = warn
-    this.#strict = strictReaders(options)
-    this.#lenient = lenientReaders(this.#strict, options)
     const isTyped =
       isInferring(options) || typeof options.types === 'object' || options.nullValues !== undefined
-    this.#readers = isTyped ? head.columns.all.map((column, index) => this.#reader(column, index)) : undefined
-    this.#warnsOfEmpty = options.header === true && options.skipEmpty === undefined
+    this.#readers = isTyped ? head.columns.all.map(column => this.#reader(column)) : undefined
     if (fields === undefined || head.names === undefined) return
     const unread = head.names.map(name => !fields.includes(name))
     this.#kept = [...unread.keys()].filter(i => !unread[i])
@@ -77,8 +75,8 @@ export class CsvRows {
 
   /** Undefined for a skipped record. @throws CsvError with position -1, which means the record's start */
   rowOf(record: string[]): unknown {
-    const values = this.#options.trim === true ? record.map(value => value.trim()) : record
-    if (!isEmpty(values)) this.#last = values
+    const values = this.#head.trim ? record.map(value => value.trim()) : record
+    if (!isEmpty(values)) this.last = values
     else if (this.#skipsEmpty(values)) return undefined
     const { names } = this.#head
     if (names === undefined)
@@ -95,10 +93,7 @@ export class CsvRows {
 
   /** Call at the end of the file. @param isWhole This reader has had all its records. */
   end(isWhole: boolean): void {
-    const { header, skipFooter } = this.#options
-    if (header === true && skipFooter === undefined && totalLabel(this.#last))
-      this.#warn(totalWarning(this.#last))
-    const isOnlyHeader = header === true && isWhole && this.#last.length === 0
+    const isOnlyHeader = this.#options.header === true && isWhole && this.last.length === 0
     const warning = isOnlyHeader ? loneHeaderWarning(this.#head.names ?? []) : undefined
     if (warning !== undefined) this.#warn(['csv lone header', warning])
   }
@@ -111,22 +106,19 @@ export class CsvRows {
       const isTextColumn = (columns.all[0]?.type ?? 'string') === 'string'
       return (names !== undefined && names.length !== 1) || (values[0] !== '' && !isTextColumn)
     }
-    if (this.#warnsOfEmpty) this.#warn(emptyWarning('it has rows of nothing but delimiters'))
-    this.#warnsOfEmpty = false
-    return false
+    return this.#head.skipEmpty
   }
 
   #checkLength(values: readonly string[], count: number): void {
     const { skippedColumns } = this.#head
-    const isOnlyLonger = values.length > count && this.#options.skipEmpty === true
+    const isOnlyLonger = values.length > count && this.#head.skipEmpty
     if (isOnlyLonger && isEmpty(values.slice(count))) return
     const fault = `a record has ${values.length} values where there are ${count} columns`
     if (!this.givesAdvice) throw new CsvError(fault, -1)
     const advice =
       skippedColumns > 0 && isOnlyLonger
-        ? 'a column without a name has a value here, so leave out { skipEmpty: true }'
-        : (this.#head.shapeAdvice() ??
-          'check { delimiter } and { quote }; { skip } and { skipFooter } skip lines above and below the table')
+        ? 'a column without a name has a value here, so pass { skipEmpty: false }'
+        : 'check { delimiter } and { quote }; { skip } and { skipFooter } skip lines above and below the table'
     throw new CsvError(`${fault}; ${advice}`, -1)
   }
 
@@ -137,7 +129,10 @@ export class CsvRows {
     const value = read(text)
     if (value !== undefined) return value
     const column = this.#head.columns.all[index]!
-    const fault = `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none`
+    const fault =
+      column.source === 'none'
+        ? `${columnLabel(column.key)} is read as text, because it is empty in the first rows, but here it has ${shown(text)}`
+        : `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none`
     if (!this.givesAdvice) throw new CsvError(fault, -1)
     const advice = totalLabel(values)
       ? '{ skipFooter: 1 } skips a total in the last row'
@@ -145,14 +140,17 @@ export class CsvRows {
     throw new CsvError(`${fault}; ${advice}`, -1)
   }
 
-  #advice({ key, type, source }: CsvColumn, text: string): string {
-    if (this.#strict[type](text.trim()) !== undefined && text.trim() !== text)
+  #advice(column: CsvColumn, text: string): string {
+    const { key, type, source, notation } = column
+    const strict = strictReaders(notation)
+    if (source === 'none') return `name its type, as in ${typeOption(key, inferType([text], strict)!)}`
+    if (strict[type](text.trim()) !== undefined && text.trim() !== text)
       return '{ trim: true } removes the spaces'
-    if (type === 'number' && this.#head.columns.refusesPoints && POINT_OR_THOUSANDS.test(text))
-      return pointAdvice(text)
-    if (this.#lenient[type](text) !== undefined) return `${typeOption(key, type)} reads it`
+    const ambiguity = type === 'number' ? this.#head.columns.ambiguityOf(column, text) : undefined
+    if (ambiguity?.of === 'number') return ambiguityText(ambiguity, spelt)
+    if (lenientReaders(strict, notation)[type](text) !== undefined) return `${typeOption(key, type)} reads it`
     const notations = type === 'number' ? notationsOf([text]) : []
-    if (notations.length > 0) return `read it with ${notations.map(notationOption).join(' or ')}`
+    if (notations.length > 0) return `read it with ${notations.map(spelt).join(' or ')}`
     const formats = type === 'date' ? validDateFormats([text]) : []
     if (formats.length > 0) return `read it with ${dateFormatOptions(formats)}`
     const asText =
@@ -165,9 +163,9 @@ export class CsvRows {
   }
 
   /** Undefined for a string column. In other columns, an empty value is null. */
-  #reader(column: CsvColumn, index: number): Reader | undefined {
+  #reader(column: CsvColumn): Reader | undefined {
     if (column.type === 'string' && column.source !== 'none') return undefined
-    const read = this.#valueReader(column, index)
+    const read = this.#valueReader(column)
     const isText = column.type === 'string'
     const nulls = new Set(this.#options.nullValues)
     if (nulls.size > 0)
@@ -175,29 +173,43 @@ export class CsvRows {
     return isText ? read : text => (text === '' ? null : read(text))
   }
 
-  #valueReader(column: CsvColumn, index: number): Reader {
-    if (column.source === 'options') return this.#lenient[column.type]
-    if (column.source === 'none') return this.#unsampledReader(column)
-    return column.type === 'number' ? this.#numberReader(column, index) : this.#strict[column.type]
+  #valueReader(column: CsvColumn): Reader {
+    const { type, source, notation } = column
+    const strict = strictReaders(notation)
+    if (source === 'options') return lenientReaders(strict, notation)[type]
+    if (source === 'none') return unsampledReader(column)
+    if (type === 'date') return this.#dateReader(column, strict.date)
+    return type === 'number' ? this.#numberReader(column, strict.number) : strict[type]
   }
 
-  /** Warns of the first number that loses digits, or whose point may separate thousands. */
-  #numberReader({ key }: CsvColumn, index: number): Reader {
-    const { number } = this.#strict
-    const { refusesPoints } = this.#head.columns
-    let ambiguous = this.#head.columns.ambiguousNumbers(index)
+  /** Warns of the first time that has more digits than a `Date`. */
+  #dateReader({ key }: CsvColumn, date: Reader): Reader {
     let isChecked = true
     return text => {
-      const value = refusesPoints && POINT_OR_THOUSANDS.test(text) ? undefined : number(text)
-      if (
-        ambiguous !== undefined &&
-        text.length > 4 &&
-        text[text.length - 4] === '.' &&
-        ambiguous.test(text)
-      ) {
-        ambiguous = undefined
-        this.#warn(pointWarning(key, 'number', text))
+      if (isChecked && text.length > 23 && /\.\d{3}0*[1-9]/.test(text.slice(16))) {
+        isChecked = false
+        this.#warn([
+          `csv column ${key}`,
+          `${columnLabel(key)} has ${shown(text)}, but a Date has only milliseconds. ${typeOption(key, 'string')} keeps all ` +
+            `digits, ${typeOption(key, 'date')} accepts the loss`,
+        ])
       }
+      return date(text)
+    }
+  }
+
+  /** Refuses a point that may separate thousands, and warns of the first number that loses digits. */
+  #numberReader(column: CsvColumn, number: Reader): Reader {
+    const { key, notation } = column
+    const { columns } = this.#head
+    let hasDoubtfulPoints = notation.decimal === undefined ? undefined : false
+    let isChecked = true
+    return text => {
+      if (hasDoubtfulPoints !== false && text[text.length - 4] === '.' && POINT_OR_THOUSANDS.test(text)) {
+        hasDoubtfulPoints ??= columns.ambiguityOf(column, text) !== undefined
+        if (hasDoubtfulPoints) return undefined
+      }
+      const value = number(text)
       if (isChecked && typeof value === 'number' && isRounded(text, value) && /\d/.test(text)) {
         isChecked = false
         this.#warn([
@@ -209,21 +221,14 @@ export class CsvRows {
       return value
     }
   }
+}
 
-  /** Reads a column that was empty in all samples as strings, and warns if its first value suggests another type. */
-  #unsampledReader({ key }: CsvColumn): Reader {
-    let isFirst = true
-    return text => {
-      if (!isFirst || text === '') return text
-      isFirst = false
-      const type = inferType([text], this.#strict) ?? 'string'
-      if (type !== 'string')
-        this.#warn([
-          `csv column ${key}`,
-          `${columnLabel(key)} is read as text, because it is empty in the first rows, but later it has ${shown(text)}. ` +
-            `Name its type, as in ${typeOption(key, type)}`,
-        ])
-      return text
-    }
+/** Reads a column that was empty in all samples as strings, unless its first value is of another type. */
+function unsampledReader({ notation }: CsvColumn): Reader {
+  const readers = strictReaders(notation)
+  let isText = false
+  return text => {
+    isText ||= text !== '' && inferType([text], readers) === 'string'
+    return isText || text === '' ? text : undefined
   }
 }

@@ -3,6 +3,7 @@ import type { ByteWriter } from '../../../../rows/index.ts'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../schema/row-schema.ts'
+import { DELIMITERS } from './csv-structure.ts'
 
 /** Options for writing CSV. */
 export interface CsvSaveOptions {
@@ -44,8 +45,6 @@ export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowSche
   return { ...options, columns: Array.from({ length: longest }, (_, i) => `column_${i + 1}`) }
 }
 
-/** Quoted in the header, because readers may detect them as the delimiter. */
-const DETECTED_DELIMITERS = [',', ';', '\t']
 const SHORT_TEXT_UNITS = 64
 const [POINT, ZERO] = [0x2e, 0x30]
 
@@ -56,7 +55,8 @@ const [POINT, ZERO] = [0x2e, 0x30]
 export function csvFormatter(given: CsvLayout, output: ByteWriter): (rows: Iterable<unknown>) => void {
   const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
   const special = anyOf([delimiter, quote])
-  const specialInHead = anyOf([delimiter, quote, ...DETECTED_DELIMITERS])
+  // Readers may take any of these in the header for the delimiter.
+  const specialInHead = anyOf([delimiter, quote, ...DELIMITERS])
   const isPlain = new Uint8Array(0x80).map((_, code) => (special.test(String.fromCharCode(code)) ? 0 : 1))
   const hasPlainNumbers = !special.test('.0123456789')
   const write = (text: string): void =>

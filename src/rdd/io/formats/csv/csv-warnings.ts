@@ -2,7 +2,7 @@ import { truncate } from '../../../../base/printable.ts'
 import { classifyText, isNullMarker, SERIAL_DATES, type TextSummary } from '../../untidy/classifier.ts'
 import { dateFormatsOf } from '../../untidy/date-formats.ts'
 import { dateReader } from './csv-dates.ts'
-import { readNumber, type NumberNotation } from './csv-numbers.ts'
+import type { NumberNotation } from './csv-numbers.ts'
 import type { CsvOptions } from './csv-options.ts'
 import { inferType, lenientReaders, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
 
@@ -39,6 +39,14 @@ export function shown(value: string): string {
   return JSON.stringify(truncate(value, 60))
 }
 
+/** Options as a program would write them. */
+export function spelt(options: object): string {
+  const valueOf = (value: unknown): string =>
+    typeof value === 'string' && !/['\t]/.test(value) ? `'${value}'` : JSON.stringify(value)
+  const entries = Object.entries(options).map(([name, value]) => `${name}: ${valueOf(value)}`)
+  return `{ ${entries.join(', ')} }`
+}
+
 /** The options that name the type of one column, and infer the others. */
 export function typeOption(key: ColumnKey, type: CsvType): string {
   if (typeof key === 'number') return `{ types: [${key > 0 ? '…, ' : ''}'${type}'], infer: true }`
@@ -54,15 +62,25 @@ export function textWarning(
   const { key, values } = sample
   const padded = options.trim === undefined ? paddedValue(values, readers) : undefined
   if (padded !== undefined)
-    return paddingWarning(`${columnLabel(key)} has spaces around values, as in ${shown(padded)}`)
+    return [
+      'csv padding',
+      `${columnLabel(key)} has spaces around values, as in ${shown(padded)}. { trim: true } removes them, { trim: false } keeps them`,
+    ]
   const cause = otherSpelling(sample, readers) ?? flawAdvice(values, readers)
   if (cause === undefined) return undefined
   const text = `${columnLabel(key)} is read as text, because ${cause}. ${typeOption(key, 'string')} keeps it text`
   return [`csv column ${key}`, text]
 }
 
-export function paddingWarning(finding: string): CsvWarning {
-  return ['csv padding', `${finding}. { trim: true } removes them, { trim: false } keeps them`]
+/** Finds the names in `types` that the header has only in another letter case. */
+export function caseWarnings(names: readonly string[], { types }: CsvOptions): CsvWarning[] {
+  const typed = typeof types === 'object' && !Array.isArray(types) ? Object.keys(types) : []
+  return typed.flatMap((name): CsvWarning[] => {
+    const alike = names.find(each => each.toLowerCase() === name.toLowerCase())
+    if (alike === undefined || names.includes(name)) return []
+    const text = `{ types } names the column ${shown(name)}, but the header spells it ${shown(alike)}`
+    return [[`csv column ${name}`, text]]
+  })
 }
 
 /** Free text often ends with a space. It is padding if it hides a type, is common, or splits one value in two. */
@@ -95,13 +113,6 @@ function otherSpelling({ key, values }: ColumnSample, readers: ValueReaders): st
   return `${shown(example)} is an unusual spelling of a ${type}. ${typeOption(key, type)} reads it`
 }
 
-export function notationOption(notation: NumberNotation): string {
-  const options = Object.entries(notation).map(
-    ([name, value]) => `${name}: ${value === "'" ? `"'"` : `'${value}'`}`,
-  )
-  return `{ ${options.join(', ')} }`
-}
-
 /** The values of `dateFormat` under which all these values are dates. There are two for `01/02/2024`. */
 export function validDateFormats(values: readonly string[]): string[] {
   return dateFormatsOf(values).filter(format => values.every(dateReader(format)))
@@ -128,7 +139,7 @@ function flawAdvice(values: readonly string[], readers: ValueReaders): string | 
   }
   const notations = notationsOf(values.filter(value => !isNullMarker(value)))
   if (notations.length > 0)
-    return `it has numbers such as ${example}. Read them with ${notations.map(notationOption).join(' or ')}`
+    return `it has numbers such as ${example}. Read them with ${notations.map(spelt).join(' or ')}`
   return `its numbers have ${flaw.kind === 'decorated' ? 'a unit' : 'mixed separators'}, as in ${example}. Convert them in a map()`
 }
 
@@ -151,17 +162,6 @@ function summarize(values: readonly string[], readers: ValueReaders): TextSummar
   }
 }
 
-/** Programs print an exponent with a sign, or after a fraction. Without both, `12E3` is more likely a code. */
-export function codeWarning({ key, values }: ColumnSample): CsvWarning | undefined {
-  const code = values.find(value => /^\d+E\d+$/.test(value))
-  if (code === undefined) return undefined
-  return [
-    `csv column ${key}`,
-    `${columnLabel(key)} is read as numbers, but ${shown(code)} may be a code. ${typeOption(key, 'string')} keeps it text, ` +
-      `${typeOption(key, 'number')} reads numbers`,
-  ]
-}
-
 /** Whether a column of numbers has the serial numbers that spreadsheets use for dates. */
 export function serialDateWarning({ key, values }: ColumnSample): CsvWarning | undefined {
   const { name, min, max } = SERIAL_DATES
@@ -173,19 +173,4 @@ export function serialDateWarning({ key, values }: ColumnSample): CsvWarning | u
     `${columnLabel(key)} is read as numbers, but ${shown(values[0]!)} looks like a date of a spreadsheet. ${asDates} reads ` +
       `dates, ${typeOption(key, 'number')} numbers`,
   ]
-}
-
-/** Matches `1.200`, which is 1.2 or 1200. */
-export const POINT_OR_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/
-
-/** The decimal separator that the columns of a file prove, if any. A point wins: `1,2` may be a list. */
-export function provenDecimal(samples: readonly ColumnSample[]): '.' | ',' | undefined {
-  const provesPoint = ({ values }: ColumnSample): boolean =>
-    values.some(value => value.includes('.') && !POINT_OR_THOUSANDS.test(value)) &&
-    values.every(value => readNumber(value) !== undefined)
-  const provesComma = ({ values }: ColumnSample): boolean => {
-    const notations = values.some(value => value.includes(',')) ? notationsOf(values) : []
-    return notations.length === 1 && notations[0]!.decimal === ','
-  }
-  return samples.some(provesPoint) ? '.' : samples.some(provesComma) ? ',' : undefined
 }
