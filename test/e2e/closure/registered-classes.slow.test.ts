@@ -396,6 +396,22 @@ test('a bare import of a module of decorated classes is a setting, and a named o
   expect(report).toEqual({ wrong: {}, warnings: {} })
 })
 
+test('a module of a bare import fails the job if it stops on a worker before its decorators', async () => {
+  using project = projectOf({
+    'compare.ts': COMPARE,
+    'bare.ts': `import { Service } from 'rules'
+      if (!process.argv[1].endsWith('main.js')) throw new Error('only in the program')
+      @Service('Bare') export class Bare {}`,
+    'main.ts': `import { names } from 'rules'
+      import { compare } from './compare.js'
+      import './bare.js'
+      compare({ names: () => names().includes('Bare') })`,
+  })
+  compile(project, 'main.ts compare.ts bare.ts --outdir=out')
+  const [report] = await project.run('node', ['out/main.js'], cluster())
+  expect(report).toEqual({ wrong: {}, warnings: {}, errors: { names: refused('only in the program') } })
+})
+
 test("modules: 'import' runs the modules that change a constant which workers make", async () => {
   using project = projectOf({
     'compare.js': COMPARE.replace('open({', `open({ runtimeEnv: { modules: 'import' },`),
