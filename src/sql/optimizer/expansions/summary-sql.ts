@@ -12,6 +12,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literalList } from '../../duckdb/sql-text.ts'
+import { meanOf } from '../../planner/aggregates/merge-formulas.ts'
 import { sampleDeviation } from '../../planner/aggregates/moments.ts'
 import {
   distinctCountOf,
@@ -70,7 +71,7 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
     `${text(types, type => `min(${own('min', type)})`)} AS low`,
     `${text(types, type => `max(${own('max', type)})`)} AS high`,
     `${distinctCountOf('ranks')} AS estimate`,
-    `${text(ordered, type => meanOf(type, prefix => own(prefix, type)))} AS mean`,
+    `${text(ordered, type => meanFor(type, prefix => own(prefix, type)))} AS mean`,
     ...(hasNumber ? [`${sampleDeviation('').merge('moments')} AS deviation`] : []),
     ...ordered.map(type => `${sampleOf('n', own('points', type))} AS ${own('sample', type)}`),
   ]
@@ -120,10 +121,10 @@ function summand({ name, type }: TypedColumn): string {
 }
 
 /** DuckDB rounds a mean time half down. @param own Returns the name of a partial column. */
-function meanOf(type: DataType, own: (prefix: string) => string): string {
+function meanFor(type: DataType, own: (prefix: string) => string): string {
   const sum = `sum(${own('sum')})`
   const count = 'sum(n)'
-  if (isNumeric(type)) return `${sum}::DOUBLE / ${count}`
+  if (isNumeric(type)) return meanOf(sum, count)
   const micros = `(${sum} // ${count} + (${sum} % ${count} * 2 > ${count})::INTEGER)::BIGINT`
   if (isSameType(type, TIME)) return `TIME '00:00' + to_microseconds(${micros})`
   const wanted = typeOfMeanTime(type)

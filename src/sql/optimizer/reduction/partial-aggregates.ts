@@ -1,6 +1,7 @@
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { argumentsOf, bareName, column, functionCall, signature, trueLiteral } from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type FunctionCall } from '../../parser/tree.ts'
+import { meanOf } from '../../planner/aggregates/merge-formulas.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
 import type { SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
@@ -12,7 +13,7 @@ interface Merge {
 }
 
 const COUNT: Merge = { partials: ['count'], formula: 'coalesce(sum("count"), 0)::BIGINT' }
-const MEAN: Merge = { partials: ['sum', 'count'], formula: 'sum("sum")::DOUBLE / sum("count")' }
+const MEAN: Merge = { partials: ['sum', 'count'], formula: meanOf('sum("sum")', 'sum("count")') }
 const MERGES = new Map<string, Merge>([
   ['count', COUNT],
   ['count_star', COUNT],

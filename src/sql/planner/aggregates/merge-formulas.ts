@@ -9,7 +9,7 @@ import { DISTINCT_COUNT } from './sketches.ts'
  */
 
 const COUNT = 'sum(count(x))'
-const MEAN = `sum(sum(x))::DOUBLE / ${COUNT}`
+const MEAN = meanOf('sum(sum(x))', COUNT)
 const GEOMETRIC_MEAN = `exp(sum(sum(ln(x))) / ${COUNT})`
 const WEIGHTED_MEAN = 'sum(sum(x * y)) / sum(sum(CASE WHEN x IS NOT NULL THEN y ELSE 0 END))'
 const OWN_MERGE = ['sum', 'min', 'max', 'bool_and', 'bool_or', 'bit_and', 'bit_or', 'bit_xor', 'any_value']
@@ -43,6 +43,18 @@ const FORMULAS: readonly Record<string, string>[] = [
     ...MOMENTS_OF_TWO,
   },
 ]
+
+/**
+ * SQL for the value that `avg` has for a sum and a count. DuckDB divides exact sums with more bits than a DOUBLE has, so they
+ * pass through its own state of `avg`. A plain quotient would round twice: 0.30 / 3 would be 0.09999999999999999.
+ */
+export function meanOf(sum: string, count: string): string {
+  const isDecimal = `typeof(${sum}) LIKE 'DECIMAL%'`
+  const digits = `CASE WHEN ${isDecimal} THEN replace(${sum}::VARCHAR, '.', '')::HUGEINT ELSE ${sum}::HUGEINT END`
+  const type = `CASE WHEN ${isDecimal} THEN typeof(${sum}) ELSE 'HUGEINT' END`
+  const state = `to_aggregate_state(struct_pack(count := ${count}::UBIGINT, value := ${digits}), 'avg', [${type}])`
+  return `CASE WHEN ${isDecimal} OR typeof(${sum}) = 'HUGEINT' THEN finalize(${state}) ELSE ${sum}::DOUBLE / ${count} END`
+}
 
 /** Undefined if the aggregate cannot be decomposed. */
 export function formulaOf(aggregate: FunctionCall): string | undefined {

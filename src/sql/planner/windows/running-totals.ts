@@ -5,6 +5,7 @@ import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { argumentsOf } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
+import { meanOf } from '../aggregates/merge-formulas.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
 import type { PlannerContext } from '../planner-context.ts'
@@ -199,7 +200,7 @@ async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
     case 'avg':
     case 'mean': {
       const count = counted(await parts.framed('count'), parts.call('count'), ranges)
-      return `${summed(await parts.framed('sum'), parts.call('sum'))}::DOUBLE / ${count}`
+      return meanOf(summed(await parts.framed('sum'), parts.call('sum')), count)
     }
     case 'min':
     case 'bool_and':
