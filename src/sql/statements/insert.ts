@@ -6,7 +6,7 @@ import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { isDay } from '../duckdb/instants.ts'
-import { folded, nameList } from '../duckdb/sql-text.ts'
+import { folded, identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
@@ -58,7 +58,11 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
       const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
       const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
-      const columns = { names: names ?? fields.map(({ name }) => name), isListed: names !== undefined }
+      const columns = {
+        names: names ?? fields.map(({ name }) => name),
+        isListed: names !== undefined,
+        hasStar: selectsAll(cursor.over(tokens)),
+      }
       const insert = async (source: ScriptQuery): Promise<SavedTable> => {
         const { byName = isByName, warning } =
           isByName || isByPosition || rows.length > 0
@@ -108,12 +112,28 @@ function storedColumns(
   return listed === undefined ? selected : selected.filter((name, at) => name === folded(listed[at] ?? ''))
 }
 
-/** As in standard SQL, columns go by position, except for the fields of objects. */
+/** Whether the query takes the order of its columns from its source, by `*` or without a select list. */
+function selectsAll(query: Cursor): boolean {
+  const enclosed = query.parenthesized()
+  if (enclosed !== undefined) return selectsAll(query.over(enclosed))
+  // The first branch of a set operation names the columns.
+  const first = query.rest.slice(0, indexOfWord(query.rest, 'union', 'except', 'intersect'))
+  const rest = first.slice(indexOfWord(first, 'select') + 1)
+  const isStar = (item: Tokens): boolean =>
+    outermost(item).some(
+      at =>
+        isSign(item[at], '*') &&
+        (at === 0 || isSign(item[at - 1], '.') || isWord(item[at - 1], 'distinct', 'all')),
+    )
+  return rest.length === 0 || itemsOf(rest.slice(0, indexOfWord(rest, 'from'))).some(isStar)
+}
+
+/** As in standard SQL, columns go by position, except for the fields of objects. The names of `*` must not contradict that. */
 function implicitMatch(
   { mergeSchema }: Session,
   target: Target,
   source: readonly TableColumn[],
-  { names, isListed }: { names: readonly string[]; isListed: boolean },
+  { names, isListed, hasStar }: { names: readonly string[]; isListed: boolean; hasStar: boolean },
 ): { byName?: boolean; warning?: string } {
   const surplus = surplusOf(source, names)
   // A list of columns may rename fields, and needs a value for each.
@@ -126,8 +146,14 @@ function implicitMatch(
     )
   }
   const at = firstMisplaced(source, names)
-  if (at < 0 || at >= names.length || (isListed && !source[at]!.isField)) return {}
-  const remedy = isListed ? 'select the fields in the order of the list' : 'write BY NAME'
+  if (at < 0 || at >= names.length) return {}
+  const remedy = isListed ? 'select the columns in the order of the list' : 'write BY NAME'
+  if (hasStar)
+    throw target.invalid(
+      `${identifier(source[at]!.name)} would be stored in the column ${identifier(names[at]!)} of ${target.name}, ` +
+        `because columns are matched by position: ${remedy}, or write BY POSITION after the table if that is intended`,
+    )
+  if (isListed && !source[at]!.isField) return {}
   return { warning: positionWarning(target.name, source[at]!.name, names[at]!, remedy) }
 }
 

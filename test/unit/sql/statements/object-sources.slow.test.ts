@@ -42,12 +42,32 @@ describe('INSERT', () => {
 
   test.each([
     'insert into t select target, origin from s',
-    'insert into t from (select target, origin from s)',
-    'create table u as from s; insert into t from u',
-  ])('the order of a select list or table holds, with a warning, in: %s', async statement => {
+    'insert into t (from s select target, origin)',
+    'insert into t with w as (from s) select target, origin from w where 2 * 2 > 0 union from s',
+  ])('the order of a select list holds, with a warning, in: %s', async statement => {
     await run(`${ROUTES}; ${statement}`, [ROUTE])
     expect(await contents()).toEqual([SWAPPED])
     oneWarning(/^"target" was stored in the column "origin" of t.*BY NAME/)
+  })
+
+  test.each([
+    `from '/day.csv'`,
+    `select distinct * from '/day.csv'`,
+    `(with w as (from '/day.csv') select w.* from w)`,
+    'table u',
+    'from (select target, origin from u)',
+  ])('* is refused if its names contradict the positions, in: %s', async query => {
+    await mesh.files.store.put('/day.csv', Buffer.from('target,origin\nOSL,LIS\n'), {})
+    await mesh.execute(`${ROUTES}; create table u as from read_csv('/day.csv', header = true)`)
+    const insert = (how: string) => mesh.execute(`insert into t ${how} ${query}`)
+    await expect(insert('')).rejects.toThrow(/"target" would be stored in the column "origin" of t.*BY NAME/)
+    await expect(insert('(origin, target)')).rejects.toThrow('BY POSITION')
+    expect(await contents()).toEqual([])
+    for (const how of ['by name', '(target, origin)']) await insert(how)
+    expect(await contents()).toEqual([ROUTE, ROUTE])
+    await mesh.execute('delete from t')
+    for (const how of ['by position', 'by position (origin, target)']) await insert(how)
+    expect(await contents()).toEqual([SWAPPED, SWAPPED])
   })
 
   test.each([
