@@ -1,6 +1,6 @@
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { isSign, isWord, tokensOf } from '../../parser/tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from '../../parser/tokens.ts'
 import {
   assignmentsOf,
   conditionsOf,
@@ -110,10 +110,23 @@ function columnsIn(expressions: readonly string[], change: RowChange, source: re
   return read.map(({ name }) => identifier(name))
 }
 
-/** Those of the quoted columns that hold intervals. `1 month` equals `30 days`, but a condition can tell them apart. */
-function intervalsAmong(columns: readonly string[], source: readonly TypedColumn[]): string[] {
-  const intervals = source.filter(({ type }) => containsKind(type, 'interval'))
-  return intervals.map(({ name }) => identifier(name)).filter(column => columns.includes(column))
+/**
+ * The quoted names of the source's columns whose equal values the conditions may tell apart: `1 month` and `30 days`, or 0.0 and -0.0.
+ * For floats, which are common as keys, that takes a function, a cast or an operator such as `||`.
+ */
+function ambiguousIn(
+  conditions: readonly string[],
+  change: RowChange,
+  source: readonly TypedColumn[],
+): string[] {
+  const computes = (token: Token, at: number, all: readonly Token[]): boolean =>
+    isSign(token, ':', '|', '/', '*', '^') ||
+    (isSign(all[at + 1], '(') && token.kind !== 'sign' && !isWord(token, 'and', 'or', 'not', 'in'))
+  const seesSigns = conditions.some(sql => tokensOf(sql).some(computes))
+  const ambiguous = source
+    .filter(({ type }) => containsKind(type, 'interval') || (seesSigns && containsKind(type, 'float')))
+    .map(({ name }) => identifier(name))
+  return columnsIn(conditions, change, source).filter(column => ambiguous.includes(column))
 }
 
 /** The quoted names of the source's columns that the new values of one side may read. */
@@ -171,7 +184,7 @@ export function matchesQuery(change: RowChange, source: readonly TypedColumn[]):
 function distinctSource(change: RowChange, source: readonly TypedColumn[]): string {
   const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
   const columns = columnsIn(conditions, change, source)
-  if (intervalsAmong(columns, source).length > 0) return SOURCE
+  if (ambiguousIn(conditions, change, source).length > 0) return SOURCE
   return `(SELECT DISTINCT ${columns.join(', ') || '1 AS __any'} FROM ${SOURCE})`
 }
 
@@ -228,20 +241,20 @@ export function unmatchedSources(change: RowChange, source: readonly TypedColumn
   const { from, on, sourceAlias } = change.join!
   const keys = columnsIn([on], change, source)
   // NOT EXISTS asks only once for equal values, so these need an anti join, which asks for each row.
-  const intervals = intervalsAmong(keys, source)
+  const ambiguous = ambiguousIn([on], change, source)
   if (!sharesMatches(change)) {
     // An anti join cannot have a correlated subquery.
-    const needsJoin = intervals.length > 0 && !tokensOf(on).some(token => isWord(token, 'select'))
+    const needsJoin = ambiguous.length > 0 && !tokensOf(on).some(token => isWord(token, 'select'))
     if (!needsJoin) return rowsOf(change, 'source')
     return `FROM ${from} ANTI JOIN ${TARGET} AS ${change.alias} ON ${on} WHERE true`
   }
-  const exact = (column: string): string => (intervals.includes(column) ? `${column}::VARCHAR` : column)
+  const exact = (column: string): string => (ambiguous.includes(column) ? `${column}::VARCHAR` : column)
   const items = keys.map((column, at) => `${exact(column)} AS __key${at}`)
   const tests = keys.map(
     (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${exact(column)}`,
   )
   const pairs = `(SELECT ${items.join(', ') || '__shoal_at'} FROM ${MATCHES}) AS __pair`
-  if (intervals.length > 0) return `FROM ${from} ANTI JOIN ${pairs} ON ${tests.join(' AND ')} WHERE true`
+  if (ambiguous.length > 0) return `FROM ${from} ANTI JOIN ${pairs} ON ${tests.join(' AND ')} WHERE true`
   return `FROM ${from} WHERE NOT EXISTS (SELECT 1 FROM ${pairs} WHERE ${tests.join(' AND ') || 'true'})`
 }
 
