@@ -1,6 +1,9 @@
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { holdsDates, isDay, isUtcMidnight, mayHoldDays } from '../duckdb/instants.ts'
-import { identifier } from '../duckdb/sql-text.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded, identifier } from '../duckdb/sql-text.ts'
+import { parameterNames } from '../parser/statement.ts'
+import { isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
 import type { DateColumn } from './day-conversion.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { TableSource } from '../sources/table-source.ts'
@@ -32,23 +35,48 @@ export async function dateColumnsOf(
   return columns.map(column => ({ table, name: column.name, holdsDays: () => holdsDays(column) }))
 }
 
-/** A query that runs as written converts no `Date` to its day. @param reason Why it runs as written. */
-export async function warnOfUnconvertedDays(
-  sources: readonly TableSource[],
+/** What `refuseUnconvertedDays` needs to know of a query. */
+interface WrittenQuery {
+  text: string
+  /** The columns of all its tables. */
+  columns: readonly TypedColumn[]
+  dates: readonly DateColumn[]
+}
+
+/**
+ * A query that runs as written converts no `Date` to its day. Without a tree, it counts as comparing the two if it names a DATE,
+ * and also a `Date` of days whose meaning it does not state.
+ * @param reason Why it runs as written.
+ * @throws SQL_INVALID
+ */
+export async function refuseUnconvertedDays(
+  { text, columns, dates }: WrittenQuery,
+  parameters: ReadonlyMap<string, unknown>,
   reason: string,
-  spec: {
-    isZoned: boolean
-    parameters: ReadonlyMap<string, unknown>
-    environment: { onWarning: (text: string) => void }
-  },
-  action: ActionContext,
 ): Promise<void> {
-  const columns = (await Promise.all(sources.map(source => source.columns(action)))).flat()
-  const hasDays =
-    [...spec.parameters.values()].flat().some(isDay) || columns.some(({ type }) => mayHoldDays(type))
-  if (spec.isZoned && hasDays && columns.some(({ type }) => type.kind === 'date'))
-    spec.environment.onWarning(
-      `this query compares a Date at midnight UTC with a DATE as an instant in its timeZone, because ${reason}: ` +
-        `write (x AT TIME ZONE 'UTC')::DATE to compare days`,
+  const tokens = tokensOf(text)
+  const names = (token: Token, name: string): boolean =>
+    isWord(token, 'natural') ||
+    ((token.kind === 'word' || token.kind === 'name') && folded(token.value) === folded(name))
+  const days = columns.filter(({ type }) => type.kind === 'date').map(({ name }) => name)
+  if (![...days, 'date', 'current_date', 'today'].some(name => tokens.some(token => names(token, name))))
+    return
+  const unstated = tokens.filter(
+    (_, at) =>
+      !(isWord(tokens[at + 1], 'at') && isWord(tokens[at + 2], 'time')) &&
+      !(isSign(tokens[at + 1], ':') && isWord(tokens[at + 3], 'timestamptz')),
+  )
+  const refusal = (value: string): Error =>
+    sqlInvalid(
+      `${value} has Dates at midnight UTC, which this query would compare with a DATE as instants in its timeZone, because ${reason}: ` +
+        `wherever it is named, write (${value} AT TIME ZONE 'UTC')::DATE for the day, or ${value}::TIMESTAMPTZ for the instant`,
     )
+  const bound = tokens.some(({ kind }) => kind === 'parameter')
+    ? parameterNames(tokens, parameters)
+    : undefined
+  for (const token of unstated)
+    if ([parameters.get(bound?.get(token) ?? '')].flat().some(isDay)) throw refusal(token.value)
+  for (const column of dates)
+    if (unstated.some(token => names(token, column.name)) && (await column.holdsDays()))
+      throw refusal(identifier(column.name))
 }

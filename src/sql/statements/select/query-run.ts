@@ -16,7 +16,7 @@ import type { TableLookup } from '../../sources/files-source.ts'
 import { withZones, zonedValue } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import type { TableColumn, TableSource } from '../../sources/table-source.ts'
-import { dateColumnsOf, warnOfUnconvertedDays } from '../../meanings/date-columns.ts'
+import { dateColumnsOf, refuseUnconvertedDays } from '../../meanings/date-columns.ts'
 import { feedWithoutKeysIn, warnOfUpdateTypes, withFeedAsWritten } from '../../meanings/update-warning.ts'
 import { UdfCosts } from './udf-costs.ts'
 import { lookUpFiles } from './skipped-files.ts'
@@ -234,8 +234,7 @@ class QueryRun {
       sources.set(name, source)
       schemas.set(name, columns)
       tables.set(name, await source.columns(action))
-      const search = { answers: spec.days?.get(written), textsIn: this.#textsIn.bind(this, source) }
-      dates.push(...(await dateColumnsOf(name, source, search, action)))
+      dates.push(...(await this.#datesOf(name, written, source)))
     }
     const clocks = spec.clocks ?? new Map<string, [string, string]>()
     const lineage = (): QueryLineage => lineageOf(tree, tables, spec)
@@ -329,10 +328,25 @@ class QueryRun {
             throw await bindError(error, statement, this.#binder)
           })
     reportFallback(reason, this.#statement.text)
-    await warnOfUnconvertedDays([...sources.values()], reason, this.#spec, this.#action)
+    if (this.#spec.isZoned) {
+      const dates: DateColumn[] = []
+      for (const [name, source] of named) dates.push(...(await this.#datesOf(name, name, source)))
+      const { text } = this.#statement
+      await refuseUnconvertedDays(
+        { text, columns: [...schemas.values()].flat(), dates },
+        this.#spec.parameters,
+        reason,
+      )
+    }
     const query = { sql, tables: schemas, binder: this.#binder }
     const marked = await withInstantsAsWritten(withUniqueNames(columns), query, this.#spec)
     return this.#bound(withFeedAsWritten(marked, schemas), NO_ORIGINS, undefined, step)
+  }
+
+  /** @param written The table's name in the query's text. */
+  #datesOf(name: string, written: string, source: TableSource): Promise<DateColumn[]> {
+    const search = { answers: this.#spec.days?.get(written), textsIn: this.#textsIn.bind(this, source) }
+    return dateColumnsOf(name, source, search, this.#action)
   }
 
   #bound(

@@ -176,11 +176,23 @@ test('a query that excludes many columns from * converts its days', async () => 
   expect(await db.column(sql, { values: [SECOND] })).toEqual([2])
 })
 
-test('a query that runs as written warns that its Dates stay instants', async () => {
+test('a query that runs as written is refused until it states what its Dates mean', async () => {
   allowFallback('does not print')
   await using db = await open('Europe/Berlin')
-  await db.column('select 1. * n from t where day < $1', { values: [SECOND] })
-  expect(db.warnings).toContainEqual(expect.stringContaining(`(x AT TIME ZONE 'UTC')::DATE`))
+  const found = (value: string, given = SECOND) =>
+    db.column(`select 1. * n from t where day = ${value}`, { values: [given] })
+  await expect(found('$1')).rejects.toThrow(`write ($1 AT TIME ZONE 'UTC')::DATE for the day`)
+  expect(await found(`($1 AT TIME ZONE 'UTC')::DATE`)).toEqual([2])
+  expect(await found('$1::TIMESTAMPTZ')).toEqual([])
+  expect(await found('$1', new Date(SECOND.getTime() + 1))).toEqual([])
+
+  const joined = (value: string, seen: Date) =>
+    db.column(`select 1. * n from t, e where day = ${value}`, {
+      tables: { e: db.mesh.parallelize([{ seen }]) },
+    })
+  await expect(joined('seen', SECOND)).rejects.toThrow('"seen" has Dates at midnight UTC')
+  expect(await joined(`(e.seen AT TIME ZONE 'UTC')::DATE`, SECOND)).toEqual([2])
+  expect(await joined('seen', new Date(SECOND.getTime() + 1))).toEqual([])
 })
 
 test('IN with a list parameter converts text as = does', async () => {
