@@ -1,6 +1,7 @@
 import { callSite } from '../../../rdd/call-site.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { Analysis } from './interpreter.ts'
+import { isExpression } from './values.ts'
 import { verdictOn, type Leftovers, type Operator, type Use } from './verdicts.ts'
 
 /**
@@ -66,7 +67,10 @@ export function checkResult(
 
 function refuseMistakes(method: string, uses: readonly Use[], leftovers: Leftovers): void {
   const mistake = uses.find(use => verdictOn(use, leftovers) === 'refuse')
-  if (mistake !== undefined) throw sqlInvalid(`${method}() cannot compute ${describe(mistake)}`)
+  if (mistake === undefined) return
+  const problem = `${method}() cannot compute ${describe(mistake)}`
+  const isArgument = mistake.values.some(value => isExpression(value) && value.origin === 'passed')
+  throw sqlInvalid(isArgument && mistake.operator !== 'discard' ? `${problem}. ${IF_INTENDED}` : problem)
 }
 
 function warnOnce(method: string, subject: string, problem: string, warn: Warn): void {

@@ -52,6 +52,11 @@ function asMistake({ isReached }: Use): Verdict {
   return isReached ? 'refuse' : 'warn'
 }
 
+/** A helper that gets a bare column in every call cannot tell anything by testing it. Other expressions are often optional. */
+function asSuspect(use: Use): Verdict {
+  return isAlwaysColumn(use) ? asMistake(use) : 'warn'
+}
+
 /** A value that could not be traced is most often a setting, so only `&&` and `||` make it suspect. */
 function onUnknown(use: Use, { hasCondition }: Leftovers): Verdict {
   const isCombined = use.operator === '&&' || use.operator === '||'
@@ -69,7 +74,7 @@ function onTruth(use: Use, leftovers: Leftovers): Verdict {
 function onDropped(use: Use, leftovers: Leftovers): Verdict {
   const isAlwaysExpression = use.values.every(isExpression)
   if (isAlwaysExpression && hasAny(leftovers)) return asMistake(use)
-  return isAlwaysExpression || hasAny(leftovers) ? 'warn' : 'accept'
+  return isAlwaysExpression || hasAny(leftovers) ? asSuspect(use) : 'accept'
 }
 
 function onEquality(use: Use, other: AnyNode, leftovers: Leftovers): Verdict {
@@ -77,7 +82,7 @@ function onEquality(use: Use, other: AnyNode, leftovers: Leftovers): Verdict {
   const literal = literalOf(other)
   // Comparing two variables may be meant to compare the objects.
   if (literal === undefined) return hasAny(leftovers) ? 'warn' : 'accept'
-  if (literal.value === null) return isAlwaysColumn(use) ? 'warn' : 'accept'
+  if (literal.value === null) return isAlwaysColumn(use) ? asMistake(use) : 'accept'
   // `false` stands for a missing condition, as from `wanted && e.a.gt(1)`.
   if (literal.value === false && !isAlwaysColumn(use)) return 'accept'
   // `factor === 1 ? price : price.mul(factor)` takes a value or a column.
@@ -91,17 +96,17 @@ function onDefault(use: Use, fallback: AnyNode): Verdict {
   if (!use.values.every(isExpression) || isUndefined(fallback) || constant === null) return 'accept'
   const isBareLiteral = fallback.type === 'Literal'
   if (typeof constant === 'boolean')
-    return isBareLiteral && (isAlwaysColumn(use) || isNeverMissing(use)) ? 'warn' : 'accept'
-  return isAlwaysColumn(use) || isBareLiteral ? 'warn' : 'accept'
+    return isBareLiteral && (isAlwaysColumn(use) || isNeverMissing(use)) ? asSuspect(use) : 'accept'
+  return isAlwaysColumn(use) || isBareLiteral ? asSuspect(use) : 'accept'
 }
 
 /** `||` skips its right side, which therefore leaves a trace only if it was built before. */
 function onOr(use: Use, right: AnyNode, leftovers: Leftovers): Verdict {
-  if (right.type !== 'Identifier') return isNeverMissing(use) ? asMistake(use) : 'warn'
+  if (right.type !== 'Identifier') return isNeverMissing(use) ? asMistake(use) : asSuspect(use)
   if (isTestedBefore(right, use.scope)) return 'accept'
   const verdict = onDropped(use, leftovers)
   // `override || fallback` is correct if the first is an optional argument.
-  return verdict === 'refuse' && !isNeverMissing(use) ? 'warn' : verdict
+  return verdict === 'refuse' && !isNeverMissing(use) ? asSuspect(use) : verdict
 }
 
 function hasAny({ hasCondition, hasColumn }: Leftovers): boolean {

@@ -27,6 +27,10 @@ const either = (a: Any, b: Any) => a || b
 const outside: Callback = column => column.lt(0) || column.gt(9)
 const above = (least: number) => (e: Any) => e.a.gt(least)
 const orZero: Callback = column => column ?? 0
+const orFalse: Callback = column => column ?? false
+const zeroForNull: Callback = column => (column === null ? 0 : column)
+const weighted = (column: Any, weight?: Any) => column.mul(weight ?? 1)
+const tested = (column: Any, weight?: Any) => column.mul(weight instanceof Expr ? weight : 1)
 const label: Callback = column => (column ? 'yes' : 'no')
 const isBuy: Callback = column => column === 'buy'
 const maybe: Callback = e => (wanted ? e.a.gt(1) : undefined)
@@ -126,6 +130,12 @@ describe('a certain mistake is refused', () => {
     [e => e.tags.filter((t: Any) => t.ne('') && t.ne('x')), 'a.and(b)'],
     [e => e.tags.map((t: Any) => t ?? 'x'), 'a.coalesce(b)'],
     [e => e.tags.map(orZero), 'a.coalesce(b)'],
+    [e => orZero(e.a), '`column ?? 0`: write a.coalesce(b)'],
+    [e => [orZero(e.a), orZero(e.b)], 'a instanceof Expr'],
+    [e => orFalse(e.flag), 'a.coalesce(b)'],
+    [e => zeroForNull(e.a), 'a.isNull()'],
+    [e => either(e.flag, e.other), '`a || b`'],
+    [({ flag }) => [flag, lit(label(flag))], 'when(a, x)'],
   ])('%s', (callback, message) => {
     expect(() => warningsOf(callback)).toThrow(message)
   })
@@ -150,7 +160,8 @@ describe('a certain mistake is refused', () => {
 
 describe('a possible mistake gets a warning', () => {
   test.each<[Callback, string]>([
-    [e => orZero(e.a), '`column ?? 0`: write a.coalesce(b)'],
+    [e => orZero(e.a.abs()), '`column ?? 0`: write a.coalesce(b)'],
+    [e => [orZero(e.a), orZero(e.b.abs())], '`column ?? 0`'],
     [e => large(e) ?? false, 'a.coalesce(b)'],
     [e => either(e.a.gt(1), e.flag), '`a || b`'],
     [e => maybe(e) || e.flag, 'a.or(b)'],
@@ -174,8 +185,8 @@ describe('a possible mistake gets a warning', () => {
   test('once for each site', () => {
     const onWarning = vi.fn()
     const frame = createLocal({ onWarning }).sql<UntypedRow>('SELECT 1 AS a').toDF()
-    for (const name of names) frame.select(e => ({ [name]: orZero(e.a) }))
-    frame.select(e => ({ a: orZero(e.a) }))
+    for (const name of names) frame.select(e => ({ [name]: orZero(e.a.abs()) }))
+    frame.select(e => ({ a: orZero(e.a.abs()) }))
     const warning = [expect.stringMatching(/^select\(\) at guard.test.ts:\d+ may drop/)]
     expect(onWarning.mock.calls).toEqual([warning, warning])
   })
@@ -208,6 +219,8 @@ describe('a correct callback gets no warning', () => {
     e => maybe(e) ?? e.flag,
     e => narrowed(e.flag, e.a.gt(1)),
     e => withDefault(e, e.other),
+    e => [weighted(e.a, e.b), weighted(e.b)],
+    e => tested(e.a, e.b),
     e => merged(e.flag, e.a.gt(1)),
     e => allOf(e.flag, large(e), isLarge(e.b)),
     e => pick(e, names),
