@@ -25,9 +25,8 @@ import { hasIgnoredEnding, hasNanoseconds, IGNORED_ENDING, OFFSET } from './time
  * - `cast`, `parseJson`: those methods of a DataFrame
  * - `comparison`: a constant or parameter takes the type of the value beside it
  * - `union`: a DataFrame gives several values one type, as in `unionByName`, `coalesce` or arithmetic
- * - `sqlUnion`: SQL's UNION, whose types are DuckDB's
  */
-export type Way = 'write' | 'alter' | 'cast' | 'parseJson' | 'comparison' | 'union' | 'sqlUnion'
+export type Way = 'write' | 'alter' | 'cast' | 'parseJson' | 'comparison' | 'union'
 
 /** `avoid` converts by other means, which keep the value. `warn-by-type` does not look at the values. */
 type Response = 'refuse' | 'warn' | 'warn-by-type' | 'avoid'
@@ -218,7 +217,7 @@ export const LOSSES = {
   places: {
     applies: (from, to) => to.kind === 'decimal' && scaleOf(from) > to.scale,
     occurs: doesNotReturn,
-    ways: { ...NOT_STORED, union: 'avoid', sqlUnion: 'warn-by-type' },
+    ways: { ...NOT_STORED, union: 'avoid' },
   },
   /** The DOUBLE 1.234 → 1.23, but not 0.1 + 0.2 → 0.30 */
   placesOfFloat: {
@@ -232,7 +231,7 @@ export const LOSSES = {
     applies: (from, to) =>
       isFloat32(to) && (from.kind === 'decimal' || (from.kind === 'integer' && from.bits > 16)),
     occurs: doesNotReturn,
-    ways: { union: 'avoid', sqlUnion: 'warn-by-type' },
+    ways: { union: 'avoid' },
   },
   /** An integer beyond 2^53 → a number that it shares with its neighbours */
   unsafeInteger: {

@@ -98,6 +98,12 @@ export class QueryLineage {
     return typeof column === 'number' ? valueAt(columns, column) : valueNamed(columns, column)
   }
 
+  /** The folded names of an inner query's columns, unless only DuckDB knows their number. A name that it makes up is empty. */
+  namesOf(query: Query): string[] | undefined {
+    const columns = this.#columns.get(query)
+    return columns && certainCount(columns) === columns.length ? columns.map(({ name }) => name) : undefined
+  }
+
   #resolveQuery(query: Query, outer: Scope | undefined): readonly Column[] {
     for (const { key, value } of query.cte_map.map)
       this.#tables.set(key, renamed(this.#resolveQuery(value.query.node, outer), value.aliases))

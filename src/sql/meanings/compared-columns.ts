@@ -20,6 +20,7 @@ import { literal } from '../duckdb/sql-text.ts'
 import type { Flow } from '../lineage/flows.ts'
 import type { Binder } from '../parser/binder.ts'
 import { isOfFormerView } from '../parser/former-views.ts'
+import { isRandomCall } from '../parser/functions.ts'
 import {
   argumentsOf,
   calledName,
@@ -242,7 +243,12 @@ function isGeneratedCheck(site: QueryPart): boolean {
 
 /** Copies of checks within checks would grow exponentially. */
 function isCopyable(part: Expression): boolean {
-  return part.class !== 'SUBQUERY' && calledName(part) !== 'unnest' && !isGeneratedCheck(part)
+  return (
+    part.class !== 'SUBQUERY' &&
+    calledName(part) !== 'unnest' &&
+    !isRandomCall(part) &&
+    !isGeneratedCheck(part)
+  )
 }
 
 /** The usual way to compare a date with a text. */
@@ -286,17 +292,19 @@ export async function withCheck(
 }
 
 /**
- * SQL that uses `x` several times. A lambda computes a udf or a subquery only once. All else is copied, because a condition with a
+ * SQL that uses `x` several times. A lambda computes a udf, a random value or a subquery only once. All else is copied, because a condition with a
  * lambda skips no files and is no key of a join.
+ * @param others The expressions that further names in the SQL stand for.
  */
-async function usedInCheck(
+export async function usedInCheck(
   x: Expression,
   use: (value: string) => string,
   binder: Binder,
+  others: Readonly<Record<string, Expression>> = {},
 ): Promise<Expression> {
   const isCopied = !binder.callsUdf(x) && ownExpressions(x).every(isCopyable)
   const sql = isCopied ? use('x') : `list_transform([x], lambda v: ${use('v')})[1]`
-  return withColumns(await binder.expression(sql), { x })
+  return withColumns(await binder.expression(sql), { ...others, x })
 }
 
 /** A cast reads a JSON string without its quotes. */

@@ -1,53 +1,64 @@
-import { DECIMAL_DIGITS_MAX, type DataType } from '../../rows/types/data-type.ts'
-import type { ValueLineage } from '../lineage/flows.ts'
-import type { QueryLineage } from '../lineage/query-lineage.ts'
-import { argumentsOf, constantValue, statedType } from '../parser/nodes.ts'
+import { DECIMAL_DIGITS_MAX, isScalar, type DataType } from '../../rows/types/data-type.ts'
+import { partTypes, type Flow, type ValueLineage } from '../lineage/flows.ts'
+import { argumentsOf, constantValue, isCall, statedType, statesKind } from '../parser/nodes.ts'
+import type { Operand } from '../parser/operand-groups.ts'
 import { statedDecimal } from '../parser/stated-decimal.ts'
-import type { Expression, FunctionCall, WindowCall } from '../parser/tree.ts'
+import { isExpression, type Expression, type FunctionCall, type WindowCall } from '../parser/tree.ts'
 
+/** Bounds for all decimals in a value, also nested ones. */
 export interface Places {
-  /** How many digits after the point may differ from zero. */
+  /** At most this many digits after the point differ from zero. */
   used: number
-  /** How many places fit into a DECIMAL beside the type's whole digits. Only decimals limit this. */
+  /** At least this many places fit into a DECIMAL beside the whole digits of its type. */
   room: number
-  /** Otherwise `used` is a lower bound. */
-  isKnown: boolean
+  /** Otherwise the value has no decimal. */
+  mayBeDecimal: boolean
 }
 
-const WHOLE: Places = { used: 0, room: Infinity, isKnown: true }
-const UNKNOWN: Places = { ...WHOLE, isKnown: false }
+const NO_NUMBER: Places = { used: 0, room: Infinity, mayBeDecimal: false }
+const ANY_INTEGER: Places = { ...NO_NUMBER, room: 0 }
+const ANY_DECIMAL: Places = { used: Infinity, room: 0, mayBeDecimal: true }
+const ARITHMETIC = /^(?:[-+*%]|sum|abs|round|trunc)$/
+const WITHOUT_DECIMALS = /^(?:\/|count|avg|mean)$/
 
 /** Estimates the places of decimals from their lineage. Asking DuckDB would bind the whole query for each value. */
 export class DecimalPlaces {
-  readonly #lineage: QueryLineage
+  readonly #lineageOf: (operand: Operand) => ValueLineage
   readonly #found = new Map<Expression, Places>()
 
-  constructor(lineage: QueryLineage) {
-    this.#lineage = lineage
+  constructor(lineageOf: (operand: Operand) => ValueLineage) {
+    this.#lineageOf = lineageOf
   }
 
-  /** If it uses more places than it has room for, then its sources have no common type that holds them all. */
-  of(value: ValueLineage): Places {
-    const flows = value.filter(({ how, to }) => to.length === 0 && (how === 'passed' || how === 'adjusted'))
-    return combined(
-      flows.map(({ source, type }) =>
-        source.kind === 'column' ? ofType(type) : this.#ofExpression(source.expression),
-      ),
-    )
+  of(operand: Operand): Places {
+    const { part } = operand
+    return isExpression(part) ? this.#ofExpression(part) : this.#ofSources(operand)
+  }
+
+  #ofSources(operand: Operand): Places {
+    return combined(this.#lineageOf(operand).map(flow => this.#ofFlow(flow)))
+  }
+
+  #ofFlow({ source, type, how }: Flow): Places {
+    if (how === 'computed' || how === 'printed') return NO_NUMBER
+    const own =
+      type === undefined && source.kind === 'expression'
+        ? this.#ofExpression(source.expression)
+        : ofType(type)
+    // The lineage of `a - b` does not show b.
+    return how === 'passed' || own.room === Infinity ? own : ANY_DECIMAL
   }
 
   #ofExpression(expression: Expression): Places {
     if (!this.#found.has(expression)) {
       // An expression may be its own source.
-      this.#found.set(expression, UNKNOWN)
+      this.#found.set(expression, ANY_DECIMAL)
       this.#found.set(expression, this.#estimate(expression))
     }
     return this.#found.get(expression)!
   }
 
   #estimate(expression: Expression): Places {
-    // COLUMNS(…) stands for values of several types.
-    if (expression.class === 'STAR') return UNKNOWN
     const stated = ofType(statedDecimal(expression) ?? statedType(expression))
     if (expression.class === 'CONSTANT') {
       const digits = JSON.stringify(expression.value.value ?? 0)
@@ -55,41 +66,64 @@ export class DecimalPlaces {
       return { ...stated, used: Math.max(0, stated.used - zeros) }
     }
     if (expression.class === 'CAST') {
-      const { used, isKnown } = this.#ofExpression(expression.child)
-      return isKnown ? { ...stated, used: Math.min(used, stated.used) } : stated
+      if (!stated.mayBeDecimal) return statesKind(expression, 'decimal') ? ANY_DECIMAL : stated
+      const { child } = expression
+      const given = this.#ofExpression(child)
+      const isExact = given.mayBeDecimal || statedType(child)?.kind === 'integer'
+      return isExact ? { ...stated, used: Math.min(given.used, stated.used) } : stated
     }
-    const isCall = expression.class === 'FUNCTION' || expression.class === 'WINDOW'
-    return (
-      (isCall ? this.#ofArithmetic(expression) : undefined) ?? this.of(this.#lineage.ofExpression(expression))
-    )
+    if (!isCall(expression)) return this.#ofSources({ part: expression })
+    if (ARITHMETIC.test(expression.function_name)) return this.#ofArithmetic(expression)
+    if (WITHOUT_DECIMALS.test(expression.function_name)) return ANY_INTEGER
+    const isOwn = ({ source, type }: Flow): boolean =>
+      type === undefined && source.kind === 'expression' && source.expression === expression
+    if (!this.#lineageOf({ part: expression }).some(isOwn)) return this.#ofSources({ part: expression })
+    // The lineage has no rule for this function.
+    return argumentsOf(expression).some(each => this.#ofExpression(each).mayBeDecimal)
+      ? ANY_DECIMAL
+      : ANY_INTEGER
   }
 
-  #ofArithmetic(call: FunctionCall | WindowCall): Places | undefined {
+  #ofArithmetic(call: FunctionCall | WindowCall): Places {
     const name = call.function_name
-    if (!/^(?:[-+*%]|sum|abs|round|trunc)$/.test(name)) return undefined
     const operands = argumentsOf(call).map(each => this.#ofExpression(each))
     const all = combined(operands)
+    if (!all.mayBeDecimal) return ANY_INTEGER
     let { used } = all
     if (name === '*') used = operands.reduce((sum, each) => sum + each.used, 0)
-    if (name === 'round' || name === 'trunc')
-      used = Math.min(used, Number(constantValue(argumentsOf(call)[1])) || 0)
+    if (name === 'round' || name === 'trunc') {
+      const [, digits] = argumentsOf(call)
+      const kept = digits === undefined ? 0 : constantValue(digits)
+      if (typeof kept !== 'number') return ANY_DECIMAL
+      used = Math.max(0, Math.min(used, kept))
+    }
     // The result may have all 38 digits.
-    return { ...all, used, room: all.room === Infinity ? Infinity : used }
+    return { used, room: all.used === Infinity ? 0 : used, mayBeDecimal: true }
   }
 }
 
 function ofType(type: DataType | undefined): Places {
-  if (type?.kind !== 'decimal') return type?.kind === 'integer' || type?.kind === 'null' ? WHOLE : UNKNOWN
-  return { used: type.scale, room: DECIMAL_DIGITS_MAX - type.precision + type.scale, isKnown: true }
+  if (type === undefined) return NO_NUMBER
+  if (!isScalar(type)) return combined([...partTypes(type).values()].map(ofType))
+  if (type.kind === 'integer') return { ...NO_NUMBER, room: roomOf(type) }
+  return type.kind === 'decimal' ? { used: type.scale, room: roomOf(type), mayBeDecimal: true } : NO_NUMBER
 }
 
-function combined(all: readonly Places[]): Places {
+/** How many places fit into a DECIMAL beside the whole digits of a type. */
+export function roomOf(type: DataType): number {
+  if (type.kind === 'decimal') return DECIMAL_DIGITS_MAX - type.precision + type.scale
+  return type.kind === 'integer'
+    ? Math.max(0, DECIMAL_DIGITS_MAX - Math.ceil(type.bits * Math.log10(2)))
+    : Infinity
+}
+
+export function combined(all: readonly Places[]): Places {
   return all.reduce(
     (a, b) => ({
       used: Math.max(a.used, b.used),
       room: Math.min(a.room, b.room),
-      isKnown: a.isKnown && b.isKnown,
+      mayBeDecimal: a.mayBeDecimal || b.mayBeDecimal,
     }),
-    WHOLE,
+    NO_NUMBER,
   )
 }

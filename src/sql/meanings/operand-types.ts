@@ -53,8 +53,12 @@ export class OperandTypes {
     return this.#query.spec.isZoned ? type : marked(type, this.lineageOf(operand), undefined)
   }
 
+  get lineage(): QueryLineage {
+    return (this.#resolved ??= this.#query.lineage())
+  }
+
   lineageOf({ part, column }: Operand): ValueLineage {
-    const lineage = (this.#resolved ??= this.#query.lineage())
+    const { lineage } = this
     return isExpression(part) ? lineage.ofExpression(part) : lineage.ofColumn(part, column)
   }
 

@@ -3,6 +3,7 @@ import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import {
   copied,
   isExpression,
+  mentionsKind,
   type BaseTable,
   type Expression,
   type ExpressionOf,
@@ -142,6 +143,12 @@ export function statedType(expression: Expression): DataType | undefined {
 /** The kind of a cast's target, also of one with parameters. That of a list or struct says nothing of its contents. */
 export function castKind(cast: ExpressionOf<'CAST'>): DataType['kind'] {
   return parseSqlType(cast.cast_type.id).kind
+}
+
+/** Whether the type of a literal, or the target of a cast, has a scalar of this kind at any depth. */
+export function statesKind(expression: Expression, kind: DataType['kind']): boolean {
+  if (expression.class === 'CAST') return mentionsKind(expression.cast_type, kind)
+  return expression.class === 'CONSTANT' && mentionsKind(expression.value.type, kind)
 }
 
 export function isCastToText(expression: Expression): boolean {

@@ -350,7 +350,9 @@ export function replaceNode(node: object, other: object): void {
 export function mentionsKind(types: unknown, kind: DataType['kind']): boolean {
   let isFound = false
   walk(types, node => {
-    if ('id' in node && typeof node.id === 'string') isFound ||= parseSqlType(node.id).kind === kind
+    if (!('id' in node) || typeof node.id !== 'string') return
+    // The digits of a decimal are not part of its id.
+    isFound ||= (node.id === 'DECIMAL' ? 'decimal' : parseSqlType(node.id).kind) === kind
   })
   return isFound
 }

@@ -18,12 +18,6 @@ const UTC_NAME = String.raw`(?:Z|UTC|GMT)($|[^\w+-])`
 /** DuckDB accepts these words in any format, unless they are quoted. With `orNull`, each would become 1900-01-01. */
 const SPECIAL_TIME = String.raw`(?i)^\s*-?(?:epoch|inf|infinity)\s*$`
 
-const CLOCK_UNIT_SECONDS: Partial<Record<TimeUnit, Sql>> = {
-  hour: sql`3600`,
-  minute: sql`60`,
-  second: sql`1`,
-}
-
 export const TIME_METHODS = {
   year: part(time => sql`year(${time})`),
   month: part(time => sql`month(${time})`),
@@ -32,8 +26,8 @@ export const TIME_METHODS = {
   dayOfWeek: part(time => sql`dayofweek(${time}) + 1`),
   truncate(name, self, given) {
     const unit = unitArgument(name, given)
-    return callNode(name, [nodeOf(self)], ([time], { isZoned }) =>
-      sameTypeAs(time!, truncated(asTime(time!), unit, isZoned)),
+    return callNode(name, [nodeOf(self)], ([time]) =>
+      sameTypeAs(time!, sql`date_trunc(${quotedText(unit)}, ${asTime(time!)})`),
     )
   },
   addDays: adding('to_days'),
@@ -102,18 +96,6 @@ function withFullYear(text: Sql, parsed: Sql, orNull: boolean): Sql {
   return withVariable(parsed, time => {
     const isShort = sql`year(${time}) < 1000 AND NOT contains(${text}, strftime(${time}, '%Y'))`
     return sql`(CASE WHEN if(${isShort}, ${refusal}, true) THEN ${time} END)`
-  })
-}
-
-/** When clocks go back, date_trunc moves a time of the first of the two equal hours forward, into the second. */
-function truncated(given: Term, unit: TimeUnit, isZoned: boolean): Sql {
-  const startOf = (time: Sql | Term): Sql => sql`date_trunc(${quotedText(unit)}, ${time})`
-  const unitSeconds = CLOCK_UNIT_SECONDS[unit]
-  if (!isZoned || unitSeconds === undefined || given.shape === 'date') return startOf(given)
-  return reusing(given, time => {
-    const seconds = sql`(minute(${time}) * 60 + second(${time})) % ${unitSeconds}`
-    const elapsed = sql`to_microseconds(${seconds} * 1000000 + microsecond(${time}) % 1000000)`
-    return sql`(CASE WHEN ${startOf(time)} > ${time} THEN ${time} - ${elapsed} ELSE ${startOf(time)} END)`
   })
 }
 

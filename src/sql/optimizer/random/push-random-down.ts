@@ -46,6 +46,7 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
     rows.select_list.push(named(call, name))
     replaceNode(call, named(qualified(from.alias, name), call.alias))
   }
+  if (callsRandom(early)) throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY')
   // DuckDB binds an expression that matches a grouping key to that key.
   if (hasRandomKey && callsRandom(resultsOf(outer))) throw new NotDistributable('it may repeat a random key')
   return outer

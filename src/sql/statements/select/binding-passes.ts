@@ -2,11 +2,14 @@ import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import { averageDatesAsTimestamps } from '../../meanings/averaged-dates.ts'
+import { sumBignumsAsLists } from '../../meanings/bignum-sums.ts'
+import { CommonNumbers } from '../../meanings/common-numbers.ts'
 import { ComparedColumns, withCheck } from '../../meanings/compared-columns.ts'
 import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
 import { keepFormerConversions } from '../../meanings/former-types.ts'
-import { warnOfLoss, warnOfNarrowTypes } from '../../meanings/loss-warnings.ts'
+import { warnOfLoss } from '../../meanings/loss-warnings.ts'
+import { keepRepeatedHours } from '../../meanings/repeated-hours.ts'
 import type { TableSchemas } from '../../meanings/typed-lineage.ts'
 import { warnOfRunZone } from '../../meanings/run-zone.ts'
 import type { Binder } from '../../parser/binder.ts'
@@ -59,13 +62,15 @@ export const AFTER_BINDING: readonly BindingPass[] = [
   // It may turn a wall-clock time into an instant, which the later passes have to see.
   keepConversions,
   convertDays,
-  // These three need the final types of operands.
+  query => new CommonNumbers(query).convert(),
+  // These two need the final types of operands.
   query => new ComparedTexts(query).convert(),
   query => new ComparedColumns(query).convert(),
-  warnOfNarrowTypes,
   // It judges the query as it will run.
   ({ tree, tables, dates, clocks, spec, binder }) =>
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
+  keepRepeatedHours,
+  sumBignumsAsLists,
   // It hides the operands of comparisons, also from the other passes.
   async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
   ({ tree }) => fenceGrowingConditions(tree),

@@ -278,40 +278,6 @@ describe('a text beside a value of another type', () => {
   })
 })
 
-test("SQL's UNION keeps DuckDB's type, and warns where that drops digits", async () => {
-  await mesh.execute('create table trades as select 0.0049 fee, 10.55 price, 16777217 n, 1::float f')
-  const united = (a: string, b: string, how = '') =>
-    outcomeOf(stored(`(select ${a} v from trades union all ${how} select ${b} v from trades)`))
-  expect(await united('sum(fee)', 'sum(price)')).toBe(warned('0.00,10.55'))
-  expect(await united('sum(fee)', 'sum(price)::decimal(38,4)')).toBe('0.0049,10.5500')
-  expect(await united('round(sum(fee), 2)', 'sum(price)')).toBe('0.00,10.55')
-  expect(await united('f', 'n', 'by name')).toBe(warned('1.0,16777216.0'))
-  expect(await united('f::double', 'n')).toBe('1.0,16777217.0')
-  expect(await united('f', '0')).toBe('0.0,1.0')
-})
-
-test('SQL warns wherever a common type rounds decimals, and nowhere else', async () => {
-  await mesh.execute(
-    `create table d as select 1.25::decimal(9,2) a, 1.2345::decimal(9,4) b; create table prices as select a from d`,
-  )
-  const unpivoted = (a: string) => `value from (unpivot (select ${a} a, sum(b) b from d) on a, b)`
-  for (const [text, outcome] of [
-    ['sum(a) from prices union all select sum(a * 0.075) from prices', warned('0.09,1.25')],
-    ['sum(a) from prices union all select sum(a * 2.0) from prices', '1.25,2.50'],
-    [unpivoted('sum(a)'), warned('1.23,1.25')],
-    [unpivoted('sum(a)::decimal(38,4)'), '1.2345,1.2500'],
-    ['coalesce(sum(b), sum(a)) from d', warned('1.23')],
-    ['case when x > 0 then y else x end from (select sum(a) x, sum(a * a) y from prices)', warned('1.56')],
-    ['least(sum(b), round(sum(b), 3)) from d', warned('1.235')],
-    ['coalesce(sum(b), sum(a)::decimal(38,4)) from d', '1.2345'],
-    ['coalesce(round(sum(b), 2), sum(a)) from d', '1.23'],
-    ['coalesce(sum(a), 0, 0.000, 0::decimal(9,4)) from d', '1.25'],
-    ['coalesce(columns(*), 0) from (select sum(a), sum(b) from d)', '1.25'],
-    ['coalesce(b, a) from d', '1.2345'],
-  ])
-    expect.soft(await outcomeOf(stored(`(select ${text}) t(v)`)), text).toBe(outcome)
-})
-
 test('a tiny number with an exponent becomes the decimal 0', async () => {
   const type = 'DECIMAL(9,2)'
   const texts = ['5e-05', '5.551115123125783e-17', '-9E-7', '50e-5', '5e-3', '-1.25']

@@ -174,10 +174,11 @@ test('the first rows of many keys spill, which they would not with top_n_window_
   await expect(database.rows(sql)).rejects.toMatchObject({ kind: 'Out of Memory' })
 })
 
-test('DuckDB still has its fault in the sum of BIGNUMs, or else long-numerics.ts can use it', async () => {
+test('DuckDB still has its fault in the sum of BIGNUMs, or else bignum-sums.ts and the bias of long-numerics.ts can go', async () => {
   const rows = `select i, (if(i % 16 < 4, 5, if(i % 64 = 5, 320000, 1300)) || repeat('0', 33))::bignum as x from range(600) r(i)`
   const checks = `select sum(x) over w = list_sum(list(x) over w) as ok from (${rows}) window w as (order by i rows 40 preceding)`
-  expect(await mesh.sql(`select bool_and(ok) as ok from (${checks})`).collect()).toEqual([{ ok: false }])
+  await using database = await Database.open({})
+  expect(await database.rows(`select bool_and(ok) from (${checks})`)).toEqual([[false]])
 })
 
 test.for([

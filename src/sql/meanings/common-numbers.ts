@@ -1,0 +1,218 @@
+import {
+  containsKind,
+  containsType,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
+  DOUBLE,
+  FLOAT,
+  isScalar,
+  scaleOf,
+  type DataType,
+} from '../../rows/types/data-type.ts'
+import { castName, isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { LOSSES } from '../conversions/losses.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { ELEMENTS, MAP_KEYS, MAP_VALUES, partTypes, stepToField, type Flow } from '../lineage/flows.ts'
+import { isOfFormerView } from '../parser/former-views.ts'
+import { column, isCall, parameterOf, statedType, statesKind, withColumns } from '../parser/nodes.ts'
+import type { Operand } from '../parser/operand-groups.ts'
+import { statedDecimal } from '../parser/stated-decimal.ts'
+import {
+  expressionsIn,
+  isExpression,
+  queriesIn,
+  replaceNode,
+  type Expression,
+  type Query,
+} from '../parser/tree.ts'
+import { inBindOrder, withReplaced, type QueryPart } from '../parser/type-probe.ts'
+import { combinedIn, continues, pinSortKeys } from './combined-values.ts'
+import { combined, DecimalPlaces, roomOf } from './decimal-places.ts'
+import { warnOfLoss, type CheckedQuery } from './loss-warnings.ts'
+import { OperandTypes } from './operand-types.ts'
+
+/** A value, and the type that it must get. */
+type Cast = [Operand, DataType]
+
+/**
+ * Where decimals would need more than 38 digits, DuckDB's common type gives up places. In a UNION, it also prefers a FLOAT
+ * to any exact type. This casts the values that would narrow the type:
+ *
+ *   coalesce(sum(fee), sum(price))    →  coalesce(sum(fee), sum(price)::DECIMAL(38,4))
+ *   SELECT share UNION SELECT count   →  SELECT share UNION SELECT * REPLACE (count::DOUBLE AS count) FROM (SELECT count)
+ */
+export class CommonNumbers {
+  readonly #query: CheckedQuery
+  readonly #types: OperandTypes
+  readonly #places: DecimalPlaces
+
+  constructor(query: CheckedQuery) {
+    this.#query = query
+    this.#types = new OperandTypes(query)
+    this.#places = new DecimalPlaces(operand => this.#types.lineageOf(operand))
+  }
+
+  /** Changes the tree. */
+  async convert(): Promise<void> {
+    const { tree } = this.#query
+    if (!mayHaveFractions(this.#query)) return
+    const operations = queriesIn(tree).filter(each => each.type === 'SET_OPERATION_NODE')
+    const links = new Set<QueryPart>(
+      operations.flatMap(each => [each.left, each.right].filter(side => continues(side, each))),
+    )
+    for (const [site, scope] of inBindOrder(tree, tree)) {
+      if (links.has(site)) continue
+      const isOperation = site.type === 'SET_OPERATION_NODE'
+      const casts: Cast[] = []
+      for (const group of await combinedIn(site, scope, this.#types, values => this.#mayLosePlaces(values)))
+        if (this.#mayLosePlaces(group) || (isOperation && this.#mayLoseDigits(group)))
+          casts.push(...(await this.#castsOf(group, scope, isOperation)))
+      if (casts.length === 0) continue
+      if (isOfFormerView(isOperation ? site : scope)) {
+        const warning = `a view of an earlier release rounds numbers for which it needs ${sqlName(casts[0]![1])}`
+        warnOfLoss(this.#query, `${warning}: create the view again to keep their digits`)
+        continue
+      }
+      if (isOperation) pinSortKeys(site)
+      await this.#apply(casts, scope)
+    }
+  }
+
+  #mayLosePlaces(group: readonly Operand[]): boolean {
+    if (group.length < 2) return false
+    const each = group.map(operand => this.#places.of(operand))
+    const { used, room } = combined(each)
+    return used > room && each.filter(({ mayBeDecimal }) => mayBeDecimal).length > 1
+  }
+
+  #mayLoseDigits(group: readonly Operand[]): boolean {
+    const hasFloat = ({ type }: Flow): boolean => type !== undefined && containsType(type, isFloat)
+    const flows = group.flatMap(operand => this.#types.lineageOf(operand))
+    return flows.some(hasFloat) && !flows.every(hasFloat)
+  }
+
+  async #castsOf(group: readonly Operand[], scope: Query, widensFloats: boolean): Promise<Cast[]> {
+    const typed: Cast[] = []
+    for (const operand of group) {
+      const type = await this.#typeOf(operand, scope)
+      if (type !== undefined) typed.push([operand, type])
+    }
+    const beside = new Map<string, Beside>()
+    for (const [operand, type] of typed) {
+      const { used } = this.#places.of(operand)
+      for (const [path, leaf] of leavesOf(type)) {
+        const others = beside.getOrInsertComputed(path, () => ({
+          used: 0,
+          scales: new Set(),
+          floats: new Set(),
+        }))
+        if (leaf.kind === 'float') others.floats.add(leaf.bits)
+        if (leaf.kind !== 'decimal') continue
+        others.used = Math.max(others.used, Math.min(used, leaf.scale))
+        others.scales.add(leaf.scale)
+      }
+    }
+    const all = typed.flatMap(([, type]) => leavesOf(type))
+    // The common type may drop places that hold only zeros, as those of `0.000`.
+    const rounded = new Set(
+      all.filter(([path, leaf]) => roomOf(leaf) < beside.get(path)!.used).map(([path]) => path),
+    )
+    return typed.flatMap(([operand, type]): Cast[] => {
+      const mayBeDouble = widensFloats && this.#types.lineageOf(operand).some(isVariable)
+      const wider = withLeaves(type, '', (leaf, path) => {
+        const { scales, floats } = beside.get(path)!
+        if (floats.size > 0)
+          return mayBeDouble && !floats.has(64) && LOSSES.digitsInFloat.applies(leaf, FLOAT) ? DOUBLE : leaf
+        const scale = Math.max(scaleOf(leaf), ...scales)
+        const narrows = rounded.has(path) && scales.size > 1 && roomOf(leaf) < scale
+        return narrows ? decimalType(DECIMAL_DIGITS_MAX, scale) : leaf
+      })
+      return isSameType(type, wider) ? [] : [[operand, wider]]
+    })
+  }
+
+  async #typeOf(operand: Operand, scope: Query): Promise<DataType | undefined> {
+    const { part } = operand
+    if (!isExpression(part)) return await this.#types.of(operand, scope)
+    // VALUES may have thousands of constants.
+    return statedDecimal(part) ?? statedType(part) ?? (await this.#types.of(operand, scope))
+  }
+
+  async #apply(casts: readonly Cast[], scope: Query): Promise<void> {
+    const cast = async (x: Expression, type: DataType): Promise<Expression> =>
+      withColumns(await this.#query.binder.expression(`x::${castName(type)}`), { x })
+    const changed: [QueryPart, QueryPart][] = []
+    for (const [part, own] of Map.groupBy(casts, ([operand]) => operand.part)) {
+      if (isExpression(part)) {
+        changed.push([part, { ...(await cast(part, own[0]![1])), alias: part.alias }])
+        continue
+      }
+      const names = (await this.#types.columnsOf(part, scope)).map(({ name }) => name)
+      const list = []
+      for (const [{ column: given = '' }, type] of own) {
+        const key =
+          typeof given === 'number' ? names[given] : names.find(name => folded(name) === folded(given))
+        if (key !== undefined) list.push({ key, value: await cast(column(key), type) })
+      }
+      changed.push([part, withReplaced({ ...part }, list)])
+    }
+    for (const [part, other] of changed) replaceNode(part, other)
+  }
+}
+
+/** The numbers that meet at one path of the combined values. */
+interface Beside {
+  /** The most places that any of them needs. */
+  used: number
+  scales: Set<number>
+  /** The bits of those that are floats. */
+  floats: Set<number>
+}
+
+/** Spares most queries the pass. */
+function mayHaveFractions({ tree, tables, binder }: CheckedQuery): boolean {
+  const isFraction = (type: DataType): boolean => containsKind(type, 'decimal') || containsType(type, isFloat)
+  const statesOne = (each: Expression): boolean => statesKind(each, 'decimal') || statesKind(each, 'float')
+  return (
+    binder.udfs.length > 0 ||
+    [...tables.values()].flat().some(({ type }) => isFraction(type)) ||
+    expressionsIn(tree).some(statesOne)
+  )
+}
+
+function isFloat(type: DataType): boolean {
+  return isSameType(type, FLOAT)
+}
+
+/** Beside a constant, a FLOAT stays one. */
+function isVariable({ source }: Flow): boolean {
+  return source.kind === 'column' || (isCall(source.expression) && parameterOf(source.expression) === '')
+}
+
+/** The scalars of a type, with their paths. A list has the path of its items, which a function may combine with a scalar. */
+function leavesOf(type: DataType, path = ''): [string, DataType][] {
+  if (isScalar(type)) return [[path, type]]
+  return [...partTypes(type)].flatMap(([step, part]) =>
+    leavesOf(part, step === ELEMENTS ? path : path + step),
+  )
+}
+
+function withLeaves(
+  type: DataType,
+  path: string,
+  change: (leaf: DataType, path: string) => DataType,
+): DataType {
+  if (isScalar(type)) return change(type, path)
+  if (type.kind === 'list') return { ...type, item: withLeaves(type.item, path, change) }
+  if (type.kind === 'map')
+    return {
+      ...type,
+      key: withLeaves(type.key, path + MAP_KEYS, change),
+      value: withLeaves(type.value, path + MAP_VALUES, change),
+    }
+  const fields = type.fields.map((field, at) => ({
+    ...field,
+    type: withLeaves(field.type, path + stepToField(field.name, at), change),
+  }))
+  return { ...type, fields }
+}
