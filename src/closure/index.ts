@@ -25,14 +25,10 @@ export { PLAIN_VALUE, SharedHandle, type SharedPort, type ShippedHandle } from '
 export { packagesInBytes } from './package-dependency.ts'
 export { distinctDependencies, packageMissing, Packages, usePackagesOf } from './packages/packages.ts'
 export type { PackageDependency } from './package-dependency.ts'
-export {
-  assignsCaptured,
-  capturesObjects,
-  completesAfterYield,
-  mayReuseObjects,
-} from './syntax/closure-traits.ts'
+export { capturesObjects, completesAfterYield, mayReuseObjects } from './syntax/closure-traits.ts'
 export { secondParameterOf } from './syntax/comparator.ts'
-export { checkLostChanges } from './state/lost-changes.ts'
+export { checkLostChanges } from './capture/lost-changes.ts'
+export { assignsCaptured } from './state/assigns-captured.ts'
 export { isGenerator, mayWait } from './syntax/may-wait.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { reusableSource } from './syntax/reusable-source.ts'

@@ -63,11 +63,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { classes: '*' },
     {
       capture:
-        'capture capture-origins environment-reads function-location link-closures own-properties plain-data refusal',
+        'capture capture-origins environment-reads function-location link-closures lost-changes own-properties plain-data refusal',
       deserialize: 'captured-objects deserialize parsing-calls preload',
     },
     { program: '*', profiles: '*' },
-    { environment: '*' },
+    { environment: '*', state: '*' },
     { syntax: '*' },
     { packages: '*' },
   ],

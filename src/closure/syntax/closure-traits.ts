@@ -2,9 +2,6 @@ import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode } from '../closure-graph.ts'
-import { accessOf } from '../state/access.ts'
-import type { VariableUse } from './free-variables.ts'
-import { functionSource } from './function-source.ts'
 import { changedAfterYield } from './late-changes.ts'
 import { reusesObjects } from './object-reuse.ts'
 import { parseProgram } from './simple-syntax.ts'
@@ -44,17 +41,6 @@ function programOf(closure: Uint8Array): AnyNode | undefined {
   return parseProgram(`[${sources.join(',')}]`)
 }
 
-/** Whether it assigns a captured variable, or a property of one, or clears a captured map or set. Caches do not count. */
-export function assignsCaptured(closure: Uint8Array): boolean {
-  const assigns = ({ assigned, mutations }: VariableUse): boolean =>
-    assigned || mutations.some(({ method }) => method === undefined || method === 'clear')
-  return functionsOf(closure)
-    .map(({ source }) => functionSource(source))
-    .some(source =>
-      source.free.uses.entries().some(([name, use]) => assigns(use) && !accessOf(source, name).isCache),
-    )
-}
-
 /** Whether it has other objects than functions and packages, or a variable in which it could keep one. */
 export function capturesObjects(closure: Uint8Array): boolean {
   return decodeClosure(closure).nodes.some(node =>
@@ -64,7 +50,7 @@ export function capturesObjects(closure: Uint8Array): boolean {
   )
 }
 
-function functionsOf(closure: Uint8Array): FunctionNode[] {
+export function functionsOf(closure: Uint8Array): FunctionNode[] {
   // Deserialization reports a damaged closure.
   const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []
   return nodes.filter(node => node.kind === 'function')

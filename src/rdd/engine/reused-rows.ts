@@ -5,7 +5,6 @@ import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
 import { isAsyncIterable } from '../task/blocks/iterables.ts'
 import { closuresInTask, type Branch } from './branch.ts'
 import type { FusedStep, UserFunction } from './loop-spec.ts'
-import type { TaskContext } from './task-context.ts'
 
 /**
  * The engine encodes rows in batches, so it holds each for a while. If a function may *reuse* its object for the next
@@ -30,7 +29,7 @@ function writesObjectFile(fn: FunctionRef): boolean {
 }
 
 /** Copies the elements at the end of a branch. */
-export function copyingStep(_task: TaskContext, _branch: Branch, held: Held, operator: string): FusedStep {
+export function copyingStep(held: Held, operator: string): FusedStep {
   return { op: 'map', fn: held === 'rows' ? copyRow : copyKey, operator }
 }
 

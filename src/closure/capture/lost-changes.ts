@@ -1,10 +1,10 @@
 import type { AnyNode } from 'acorn'
-import type { TracedClosure } from '../capture/capture.ts'
-import type { TracedVariable } from '../capture/link-closures.ts'
-import { sharedVariables } from '../capture/variable-identity.ts'
+import type { TracedClosure } from './capture.ts'
+import type { TracedVariable } from './link-closures.ts'
+import { sharedVariables } from './variable-identity.ts'
 import { referencesIn, type Node } from '../closure-graph.ts'
 import { childrenOf } from '../syntax/simple-syntax.ts'
-import type { Change } from './changes.ts'
+import type { Change } from '../state/changes.ts'
 
 /** A function of a job, and whether its operator ignores what it returns. */
 interface JobFunction {
