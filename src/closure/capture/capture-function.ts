@@ -1,5 +1,6 @@
 import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
+import { succeeds } from '../../base/fallbacks.ts'
 import {
   builtinReference,
   isStandardGlobal,
@@ -64,6 +65,8 @@ const BABEL_IMPORT_ADVICE = 'Babel has compiled its import() to require(); impor
 /** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
 let functionsSeen = 0
+/** The classes whose static private fields are being probed. */
+const probed = new Set<Function>()
 /** The property in which a function, such as a udf, says why no closure can capture it. */
 const REFUSAL = Symbol.for('shoal.captureRefusal')
 
@@ -132,8 +135,6 @@ export class FunctionCapturer {
     const deleted = deletedMember(fn, source)
     if (deleted !== undefined)
       this.#refuse(`its member ${deleted} was deleted, and its text would bring that back`)
-    if (source.privateStatics)
-      this.#cursor.warn(`static #private state of ${fn.name} starts again on the executing peer`)
     const realm = scopes.find(scope => scope.type === 'Global')?.variables
     if (realm !== undefined && realm !== globalThis) this.#origins.addRealm(realm)
     if (!orders.has(fn)) orders.set(fn, ++functionsSeen)
@@ -201,7 +202,10 @@ export class FunctionCapturer {
     const { files } = this.#graph
     if (readsFiles && files !== undefined) this.#addPaths(relativePaths(source, values, files))
     this.#superclass(fn, source, captures)
-    const properties = this.#graph.properties(fn, addedKeys(fn, source))
+    const properties = [
+      ...this.#graph.properties(fn, addedKeys(fn, source)),
+      ...this.#privateStatics(fn, source),
+    ]
     const prototype = this.#prototypeOf(fn, source)
     const hasState =
       properties.length > 0 || prototype !== undefined || captures.some(({ assigned }) => assigned)
@@ -217,6 +221,25 @@ export class FunctionCapturer {
       ...(roots.size > 0 && { roots }),
       location: undefined,
     }
+  }
+
+  /** A field whose value cannot be copied keeps what its initializer gives on the worker. */
+  #privateStatics(type: Function, { privateStatics }: FunctionSource): Property[] {
+    if (privateStatics.size === 0 || probed.has(type)) return []
+    return inspector()
+      .privateFields(type)
+      .flatMap(([name, value]) => {
+        const key = privateStatics.get(name)
+        if (key === undefined) return []
+        // The value may be an instance of this class.
+        probed.add(type)
+        const isCopyable = succeeds(() => this.#graph.probe(value))
+        probed.delete(type)
+        if (isCopyable)
+          return { key, hidden: true, value: this.#cursor.within(`.${name}`, () => this.#graph.value(value)) }
+        this.#cursor.warn(`${type.name}.${name} cannot be copied, so it starts again on the executing peer`)
+        return []
+      })
   }
 
   /** Checks the specifier of an `import()`. Executors can resolve packages, but not the user's local files. */

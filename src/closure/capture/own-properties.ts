@@ -71,12 +71,12 @@ const PURE_GLOBALS = new Set(
 )
 
 /**
- * Whether an accessor is serialized as functions: if they use only `this` and captured data, or if each read changes a
- * variable. Any other getter is read once in the program, because it may use local files or throw.
+ * Whether an accessor is serialized as functions: if they use only `this` and captured data, or if a read or a setter of the
+ * program changes state. Any other getter is read once in the program, because it may use local files or throw.
  */
 export function isLiveAccessor(get: Function | undefined, set: Function | undefined): boolean {
   if (get === undefined) return set !== undefined && usesOnlyData(set)
-  if (hasState(get)) return true
+  if (hasState(get) || (set !== undefined && [get, set].every(isOfProgram))) return true
   if (!usesOnlyData(get) || !usesOnlyData(set)) return false
   return (
     !/\bthrow\b/.test(textOf(get)) &&
@@ -95,6 +95,10 @@ function hasState(get: Function): boolean {
   )
   const changes = accesses.some(({ affects, isCache }) => affects !== 'nothing' && !isCache)
   return changes && !isOfLibrary(inspector().locate(get))
+}
+
+function isOfProgram(accessor: Function): boolean {
+  return !isNativeText(textOf(accessor)) && !isOfLibrary(inspector().locate(accessor))
 }
 
 function isOfLibrary(location: InspectedLocation | undefined): boolean {

@@ -6,8 +6,8 @@ import { textOf } from '../value-shape.ts'
 /**
  * Determines which captured variables are the same binding, so that `linkClosures` can make functions share them on a
  * worker too. The inspector returns only copies of scopes, so a variable is identified by its declaration, and each
- * *activation* (one execution of a scope) by its values and functions. This is a heuristic: it refuses the ambiguous
- * cases that it detects, but may merge the variables of two calls of one factory.
+ * *activation* (one execution of a scope) by its values and functions. It refuses the cases that it finds
+ * ambiguous.
  */
 
 /** One function's use of a variable that it does not declare. */
@@ -114,7 +114,7 @@ function byActivation<Use extends Declared>(uses: Use[]): Use[][] {
   if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
   const calls = Map.groupBy(uses, ({ call }) => call)
   if (!calls.has(undefined) && !calls.values().some(spansActivations)) return [...calls.values()]
-  if (!spansActivations(uses)) return [uses]
+  if (!spansActivations(uses)) return mayBeOfTwoCalls(uses) ? uses[0]!.use.refuse(UNCERTAIN) : [uses]
   const functions = [...Map.groupBy(uses, ({ use }) => use.fn).values()]
   const sites = new Set(uses.map(({ site }) => site)).size
   if (sites === 1) return functions
@@ -128,6 +128,17 @@ function byActivation<Use extends Declared>(uses: Use[]): Use[][] {
   const isRegular =
     uses.every(({ isArgument, isMadeOnce }) => isArgument && isMadeOnce) && functions.length % sites === 0
   return isRegular && !runs.some(spansActivations) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
+}
+
+/** Whether a factory has returned several of the functions, and nothing shows that it has done so in one call. */
+function mayBeOfTwoCalls(uses: readonly Declared[]): boolean {
+  const returned = uses.filter(({ isReturned }) => isReturned).map(({ use }) => use)
+  const [first] = returned
+  if (first === undefined || !hasSeveralFunctions(returned)) return false
+  if (first.holder !== undefined && returned.every(({ holder }) => holder === first.holder)) return false
+  // Scopes with equal values are one if a value is a function that the call has made.
+  const { variables = {} } = first.scopes[0] ?? {}
+  return !Object.keys(variables).some(name => uses.some(({ use }) => use.fn === valueIn(variables, name)))
 }
 
 /** Whether two of the functions must come from different activations of the scope. */

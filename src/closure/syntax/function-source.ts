@@ -17,6 +17,7 @@ import { succeeds } from '../../base/fallbacks.ts'
 import { setBounded } from '../../base/maps.ts'
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
+import { sitesOf } from './sites.ts'
 
 /** What capture and deserialization need to know from a function's text. It depends on nothing else, so is cached. */
 export interface FunctionSource {
@@ -33,8 +34,8 @@ export interface FunctionSource {
   anchor: number
   /** Instances have state that cannot be read or written from outside. */
   privateInstances: boolean
-  /** Static private state starts again from its initialisers on the executing peer. */
-  privateStatics: boolean
+  /** The static private fields, each with the public name that it has in `text`, so that its value can be set. */
+  privateStatics: ReadonlyMap<string, string>
   /** The methods and accessors of a class, and the static fields that stay in its text because they are functions. */
   members: readonly ClassMember[]
 }
@@ -103,7 +104,7 @@ function analyse(text: string): FunctionSource {
 const ordinary = {
   superclass: undefined,
   privateInstances: false,
-  privateStatics: false,
+  privateStatics: new Map<string, string>(),
   members: [],
 }
 
@@ -166,11 +167,20 @@ function methodVariables(property: Property): FreeVariables {
   return free
 }
 
+/** A letter that no program uses. It takes the place of `#`, so that all positions stay. */
+const FORMER_HASH = '\u01c2'
+
 function analyseClass(text: string, node: ClassExpression): FunctionSource {
-  let shipped = text
-  let privateInstances = false
-  let privateStatics = false
   const members = node.body.body
+  const privateStatics = new Map<string, string>()
+  for (const member of members)
+    if (member.type === 'PropertyDefinition' && member.static && member.key.type === 'PrivateIdentifier')
+      privateStatics.set(`#${member.key.name}`, FORMER_HASH + member.key.name)
+  let shipped = text
+  for (const { node: each } of privateStatics.size > 0 ? sitesOf(node) : [])
+    if (each.type === 'PrivateIdentifier' && privateStatics.has(`#${each.name}`))
+      shipped = shipped.slice(0, each.start) + FORMER_HASH + shipped.slice(each.start + 1)
+  let privateInstances = false
   node.body.body = members.filter(member => {
     const isPrivate = member.type !== 'StaticBlock' && member.key.type === 'PrivateIdentifier'
     if (member.type !== 'StaticBlock' && !member.static) {
@@ -179,10 +189,7 @@ function analyseClass(text: string, node: ClassExpression): FunctionSource {
     }
     if (member.type === 'MethodDefinition') return true
     if (member.type === 'PropertyDefinition') {
-      if (isPrivate) {
-        privateStatics = true
-        return true
-      }
+      if (isPrivate) return true
       if (isFunction(member.value) && !member.computed && member.key.type === 'Identifier') return true
     }
     // Its effect is shipped as values: running it again on another peer could open, count or register twice.

@@ -2,6 +2,7 @@ import type { AnyNode, CallExpression, Identifier, Literal, Program } from 'acor
 import { setBounded } from '../../base/maps.ts'
 import { scopesOf, type Scopes, type Variable } from './scopes.ts'
 import { childrenOf, parseProgram } from './simple-syntax.ts'
+import { sitesOf } from './sites.ts'
 import { inspector, type InspectedLocation } from '../function-inspector.ts'
 
 /** Where a free variable of a function is declared. */
@@ -16,6 +17,8 @@ export interface Declaration {
   isMadeOnce: boolean
   /** The function is written inline as an argument of a call. */
   isArgument: boolean
+  /** The scope belongs to a factory, which returns this function. */
+  isReturned: boolean
   /** The call whose result the variable is, or is a part of: `const { next } = counter()`. */
   madeBy: CallExpression | undefined
 }
@@ -82,6 +85,10 @@ export class ScriptSyntax {
       site,
       isMadeOnce: !around.slice(at + 1).some(({ type }) => REPEATING.test(type)),
       isArgument: parent?.type === 'CallExpression' && parent.callee !== site,
+      isReturned: isReturned(
+        site,
+        around.slice(0, at + 1).findLast(({ type }) => type.includes('Function')),
+      ),
       madeBy: callBehind(this.#declared(name, around[at] ?? this.#program)),
     }
   }
@@ -122,6 +129,24 @@ export class ScriptSyntax {
 
 function nameOf(name: Identifier | Literal): string {
   return name.type === 'Identifier' ? name.name : String(name.value)
+}
+
+/** Whether a function returns this one, by name or inline, alone or in an object or array. */
+function isReturned(site: AnyNode, factory: AnyNode | undefined): boolean {
+  if (factory === undefined) return false
+  const own = sitesOf(factory).filter(({ owner }) => owner === factory)
+  const declared =
+    own.find(({ node }) => node.type === 'VariableDeclarator' && node.init === site)?.node ?? site
+  const name = 'id' in declared && declared.id?.type === 'Identifier' ? declared.id.name : undefined
+  const holds = (node: AnyNode | null | undefined): boolean => {
+    if (node === site) return true
+    if (node?.type === 'Identifier') return node.name === name
+    if (node?.type === 'Property') return holds(node.value)
+    return (
+      (node?.type === 'ObjectExpression' || node?.type === 'ArrayExpression') && childrenOf(node).some(holds)
+    )
+  }
+  return own.some(({ node }) => node.type === 'ReturnStatement' && holds(node.argument))
 }
 
 function callBehind(variable: Variable | undefined): CallExpression | undefined {

@@ -170,10 +170,73 @@ describe('distinct variables with the same name and value stay separate', () => 
     ).toEqual([0, 0, 0])
   })
 
+  test('and functions that may come from two calls are rejected, unless an object holds them', async () => {
+    const [a, b] = [makeCounter(), makeCounter()]
+    await expect(three().map(a.next).map(b.peek).collect()).rejects.toThrow(/not certain/)
+    expect(
+      await three()
+        .map(() => a.next())
+        .map(() => a.peek())
+        .collect(),
+    ).toEqual([1, 2, 3])
+    expect(
+      await three()
+        .map(() => a.next())
+        .map(() => b.peek())
+        .collect(),
+    ).toEqual([0, 0, 0])
+    let n = 0
+    const [next, peek] = [() => ++n, () => n]
+    expect(await three().map(next).map(peek).collect()).toEqual([1, 2, 3])
+  })
+
   test('and an ambiguous case is rejected with the name of the variable', () => {
     const [{ next, peek }, { next: next2, peek: peek2 }] = [0, 1].map(makeCounter)
     expect(() => three().map(() => next() + next2() + peek() + peek2())).toThrow(/"next > n".*not certain/)
   })
+})
+
+test('static #private fields have the values of the program', async () => {
+  class Prices {
+    static #rate = 1
+    static #extras = new Map()
+    static #instance
+    static set(rate, extra) {
+      Prices.#rate = rate
+      Prices.#extras.set('post', extra)
+    }
+    static get shared() {
+      return (this.#instance ??= new Prices())
+    }
+    of(n) {
+      return n * Prices.#rate + Prices.#extras.get('post') + this.tip
+    }
+  }
+  Prices.set(10, 2)
+  Prices.shared.tip = 0.5
+  expect(
+    await three()
+      .map(n => Prices.shared.of(n))
+      .collect(),
+  ).toEqual([12.5, 22.5, 32.5])
+})
+
+test('an accessor with a setter stays an accessor', async () => {
+  const rounded = value => Math.round(value)
+  let stored = 0
+  const gauge = {
+    get level() {
+      return stored
+    },
+    set level(value) {
+      stored = rounded(value)
+    },
+  }
+  expect(
+    await three()
+      .map(n => ((gauge.level = n + 0.6), gauge.level))
+      .collect(),
+  ).toEqual([2, 3, 4])
 })
 
 describe('the check for mutation of captured values', () => {
