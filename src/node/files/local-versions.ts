@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import {
   createReadStream,
   existsSync,
+  linkSync,
   lstatSync,
   renameSync,
   statSync,
@@ -10,7 +11,7 @@ import {
   type Stats,
 } from 'node:fs'
 import { link, lstat, mkdir, open, realpath, rm, stat, writeFile } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, parse } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { invalidPath } from '../../base/errors.ts'
 import { syncDirectory, type AbortOptions } from '../../base/index.ts'
@@ -33,6 +34,7 @@ export const localVersions: FileVersions = {
     return found
   },
   async removeUnchanged(file, options) {
+    resumeRemoval(file)
     const source = await reread(file, options)
     if (source === undefined) return removeDanglingLink(file)
     return source.digest === file.digest ? removeVersion(source) : 'changed'
@@ -92,22 +94,55 @@ function removeDanglingLink(file: FileVersion): 'done' {
   return 'done'
 }
 
-/** File systems have no conditional removal. Synchronous calls leave only microseconds after the check. */
+/** File systems have no conditional removal. So the file is first hidden, where no writer opens it, and checked there. */
 function removeVersion(file: Identified): 'done' | 'changed' {
   const path = fileURLToPath(file.path)
   try {
     if (versionOf(statSync(path)) !== file.stamp) return 'changed'
-    unlinkSync(path)
+    renameSync(path, hiddenPath(path))
+    return removeHidden(path, file.stamp)
   } catch (error) {
     if (!isMissing(error)) throw localFailure(path, 'remove', error)
     return removeDanglingLink(file)
   }
-  return 'done'
+}
+
+/** A program may have been killed while the file was hidden. */
+function resumeRemoval(file: FileVersion): void {
+  const path = fileURLToPath(file.path)
+  try {
+    removeHidden(path, file.stamp)
+  } catch (error) {
+    if (!isMissing(error)) throw localFailure(path, 'remove', error)
+  }
+}
+
+/** Removes the hidden file if it has this stamp. Otherwise it gets its name back, or a similar one if that is taken. */
+function removeHidden(path: string, stamp: string): 'done' | 'changed' {
+  const hidden = hiddenPath(path)
+  const isUnchanged = versionOf(statSync(hidden)) === stamp
+  try {
+    // Unlike a rename, this replaces no file.
+    if (!isUnchanged) linkSync(hidden, path)
+  } catch {
+    const { dir, name, ext } = parse(path)
+    if (!areLinked(hidden, path)) {
+      renameSync(hidden, entryAt(path) === undefined ? path : join(dir, `${name}-${Date.now()}${ext}`))
+      return 'changed'
+    }
+  }
+  unlinkSync(hidden)
+  return isUnchanged ? 'done' : 'changed'
+}
+
+function hiddenPath(path: string): string {
+  return `${temporaryPath(path, path)}-removed`
 }
 
 /** A rename would replace the target, so the file gets a second name or a copy, and then loses its first name. */
 async function move(file: Identified, to: string, options: AbortOptions): Promise<MoveOutcome> {
   const from = fileURLToPath(file.path)
+  resumeRemoval(file)
   await rm(temporaryPath(from, to), { force: true })
   const source = await reread(file, options)
   if (source === undefined) return removeDanglingLink(file)

@@ -1,3 +1,5 @@
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import {
   appendFile,
   link,
@@ -11,7 +13,7 @@ import {
 } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { localVersions } from '../../../../src/node/files/local-versions.ts'
 import { MachineFiles } from '../../../../src/node/local/machine-files.ts'
 import {
@@ -38,8 +40,57 @@ async function onDisk(): Promise<TestStorage & { folder: string }> {
   }
 }
 
+/** Runs this in place of the next rename, which is the moment after a file's last check under its own name. */
+function atRename(act: (from: string, rename: () => void) => void): void {
+  const { renameSync } = fs
+  const spy = vi
+    .spyOn(fs, 'renameSync')
+    .mockImplementationOnce((from, to) => act(String(from), () => renameSync(from, to)))
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+}
+
 describe('file:', () => {
   testUnchangedFiles(onDisk)
+
+  test.each([
+    [false, ['one more']],
+    [true, ['another', 'one more']],
+  ])(
+    'a write just before the removal is kept, also if the name is taken by then: %s',
+    async (isTaken, contents) => {
+      const disk = await onDisk()
+      const file = await stored(disk, 'a', 'one')
+      atRename((path, rename) => {
+        fs.appendFileSync(path, ' more')
+        rename()
+        if (isTaken) fs.writeFileSync(path, 'another')
+      })
+      expect(await localVersions.removeUnchanged(file, {})).toBe('changed')
+      const visible = await localVersions.list(disk.pathOf(''), {})
+      expect(await Promise.all(visible.map(({ path }) => disk.get(path)))).toEqual(contents)
+      expect(await readdir(disk.folder)).toHaveLength(contents.length)
+    },
+  )
+
+  test.each([
+    ['', 'done', []],
+    [' more', 'changed', ['a']],
+  ])('a removal that was killed after the rename is resumed: "%s"', async (added, outcome, names) => {
+    const disk = await onDisk()
+    const file = await stored(disk, 'a', 'one')
+    atRename((path, rename) => {
+      if (added !== '') fs.appendFileSync(path, added)
+      rename()
+      throw new Error('killed')
+    })
+    await expect(localVersions.removeUnchanged(file, {})).rejects.toThrow('killed')
+    expect(await localVersions.removeUnchanged(file, {})).toBe(outcome)
+    expect(await readdir(disk.folder)).toEqual(names)
+  })
 
   test('a move that was killed between its steps is finished, or undone if the file has grown', async () => {
     const disk = await onDisk()
