@@ -263,7 +263,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     {
       write:
-        'checked-cast file-text save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types written-vectors write-txn writer-features',
+        'checked-cast file-text implicit-txn save-warnings table-layout table-schema table-write text-warnings transaction type-paths vacuum wider-types written-vectors write-txn writer-features',
     },
     { commit: 'commit conflicts log-markers staged-write vacuum-conflicts' },
     {

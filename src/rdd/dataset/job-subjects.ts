@@ -7,6 +7,7 @@ import type { JobBatch, JobSubject } from '../plan/schema/job-subject.ts'
 
 const running = new AsyncLocalStorage<BatchJobs>()
 const open = new Set<BatchJobs>()
+const reads = new AsyncLocalStorage<Set<string>>()
 
 /**
  * Claims the jobs of a stream's batch until it is disposed of. A generator cannot give a context to the loop that
@@ -37,8 +38,19 @@ export function addBatchPaths(paths: readonly string[]): void {
   for (const path of paths) running.getStore()?.paths.add(path)
 }
 
+/** Adds the paths that the call's jobs read to `paths`. A table counts only if they do not read its latest version. */
+export function recordingReads<T>(paths: Set<string>, call: () => T): T {
+  return reads.run(paths, call)
+}
+
+/** For files that are read without a job that names them. */
+export function recordReads(paths: readonly string[]): void {
+  for (const path of paths) reads.getStore()?.add(shownPath(path))
+}
+
 /** @param output The path that the job saves to. */
 export function subjectOf({ nodes }: Pick<Plan, 'nodes'>, output: string | undefined): JobSubject {
+  if (reads.getStore() !== undefined) recordReads(nodes.flatMap(recordedPathsOf))
   const inputs = nodes.flatMap(pathsOf)
   const all = output === undefined ? inputs : [output, ...inputs]
   const paths = listedPaths(all)
@@ -60,6 +72,16 @@ export function listedPaths(all: readonly string[]): string[] {
     own.length > JOBS.pathsMax ? directory : own,
   )
   return listed.slice(0, JOBS.pathsMax).map(path => cut(path, JOBS.pathChars))
+}
+
+function recordedPathsOf(node: PlanNode): readonly string[] {
+  if (node.op !== 'fragment') return node.op === 'files' && node.table?.isLatest === true ? [] : pathsOf(node)
+  return node.fragment.inputs.flatMap(({ source }) => {
+    if (source.kind !== 'files') return []
+    const { table, paths = [], files } = source.scan
+    if (table !== undefined) return table.isLatest ? [] : table.path
+    return [...paths, ...files.map(({ path }) => path)]
+  })
 }
 
 function pathsOf(node: PlanNode): readonly string[] {

@@ -2,7 +2,8 @@ import { destinationOf } from '../../rdd/plan/destination.ts'
 import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
-import { currentFences, missingTxnWarner, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
+import { ImplicitTxn } from '../delta/write/implicit-txn.ts'
+import { currentFences, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   ActionContext,
@@ -119,7 +120,7 @@ async function runStatements<Row extends object>(
     ...(tags !== undefined && { tags }),
   }
   const scope = registry.scope(text, sqlOptions)
-  const warnOfMissingTxn = missingTxnWarner(environment.connection, given)
+  const implicit = new ImplicitTxn(environment.connection, given)
   const errors: Error[] = []
   const host = queryHost<Row>(environment, scope, action, errors)
   let last: StatementResult<Row> | undefined
@@ -128,6 +129,7 @@ async function runStatements<Row extends object>(
     await runScript<HostedQuery<Row>>(text, scope.options, {
       ...host,
       txn,
+      implicit,
       mergeSchema,
       onMissingTarget: () => {
         const [target] = write.pending
@@ -141,7 +143,7 @@ async function runStatements<Row extends object>(
         write.advance()
         const { path, command, rowCount, skipped } = report
         if (rowCount !== undefined && skipped !== true) txn?.countRows?.(rowCount)
-        if (path !== undefined && needsTxn(report)) warnOfMissingTxn(path)
+        if (path !== undefined && needsTxn(report)) implicit.noteWritten(path, rowCount)
         if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
         last = { ...report, ...(rows && { table: rows.table }) }
         if (onResult !== undefined) await writeOrigin.run(undefined, onResult, last)

@@ -2,7 +2,8 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
 import type { SavedRows } from '../connectors/index.ts'
 import type { PostgresSaveOptions, SavedToPostgres } from '../connectors/options.ts'
-import { missingTxnWarner, withTxn } from '../delta/write/write-txn.ts'
+import { ImplicitTxn } from '../delta/write/implicit-txn.ts'
+import { withTxn } from '../delta/write/write-txn.ts'
 
 const METHOD = 'saveToPostgres'
 
@@ -17,7 +18,8 @@ export async function saveToPostgres(
   const target: WriteTarget = { kind: 'database', name: METHOD }
   const { txnAppId } = options
   using write = new WatchedWrite(environment, target, txnAppId === undefined ? {} : { txnAppId })
-  const warnOfMissingTxn = missingTxnWarner(environment.connection, options)
+  // A replay may be meant to write again, after statements that only the database has seen. So the write gets no `txn`.
+  const implicit = new ImplicitTxn(environment.connection, options)
   const saved = await write.run(() =>
     withTxn(METHOD, options, async txn => {
       const { PostgresSave } = await import('../connectors/index.ts')
@@ -28,7 +30,7 @@ export async function saveToPostgres(
       return result
     }),
   )
-  warnOfMissingTxn(target.name)
+  implicit.noteWritten(target.name)
   write.advance()
   return saved
 }

@@ -2,7 +2,8 @@ import type { StoredColumnsOf } from '../../rdd/io/formats/schema/temporal-colum
 import type { GivenRows, TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
 import type { TableWrite } from '../delta/write/table-write.ts'
-import { currentFences, missingTxnWarner, withTxn, type Fences } from '../delta/write/write-txn.ts'
+import { ImplicitTxn } from '../delta/write/implicit-txn.ts'
+import { currentFences, withTxn, type Fences } from '../delta/write/write-txn.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -133,7 +134,7 @@ export async function saveAsTable(
   for (const flag of ['mergeSchema', 'autoCompact'] as const)
     if (typeof (given[flag] ?? false) !== 'boolean') throw invalid(`saveAsTable(): ${flag} is true or false`)
   const labels = environment.runner.labels(options)
-  const warnOfMissingTxn = missingTxnWarner(environment.connection, given)
+  const implicit = new ImplicitTxn(environment.connection, given)
   const fences = currentFences(environment.connection)
   const errors: Error[] = []
   const result = await withTxn('saveAsTable', given, async txn => {
@@ -160,14 +161,16 @@ export async function saveAsTable(
     })
     const keepsColumns = mode !== 'overwrite' || replaceWhere !== undefined
     const storedColumns = keepsColumns ? columnsOfTable(environment, path, options.signal) : undefined
-    const saved = await writeToTable(
-      environment,
-      path,
-      open,
-      { ...options, ...write, fences, destination, storedColumns },
-      labels,
+    const saved = await implicit.run(mode === 'append', (own = txn) =>
+      writeToTable(
+        environment,
+        path,
+        open,
+        { ...options, ...write, txn: own, fences, destination, storedColumns },
+        labels,
+      ),
     )
-    if (mode !== 'ignore') warnOfMissingTxn(path)
+    if (mode !== 'ignore') implicit.noteWritten(path, saved.rowCount)
     if (saved.skipped) return saved
     txn?.countRows?.(saved.rowCount)
     const host = hostOf('OPTIMIZE', 'UTC', { ...options, name: 'autoCompact' })

@@ -17,9 +17,13 @@ import { Cursor } from './cursor.ts'
 import { maintainTable, type FinishedWrite } from './maintenance/auto-maintenance.ts'
 import { parseStatement } from './parse-statement.ts'
 import { replaceWhere } from './row-changes/replace-where.ts'
+import type { ImplicitTxn } from '../delta/write/implicit-txn.ts'
 import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
 import type { Outcome, ParsedStatement, ScriptQuery, Session, StatementReport } from './session.ts'
+
+/** The statements whose effect may double if they run twice. */
+const CUMULATIVE: readonly ParsedStatement['command'][] = ['INSERT', 'UPDATE', 'MERGE']
 
 /** The context of a query within a script. */
 export interface QueryOrigin extends Binding {
@@ -32,6 +36,8 @@ export interface QueryHost<Query extends ScriptQuery = ScriptQuery> extends Omit
   Session,
   'parse' | 'withQuery' | 'meshOnly'
 > {
+  /** Set for a script of the user's. */
+  implicit?: ImplicitTxn
   query(sql: string, values: Record<string, SqlValue>, origin: QueryOrigin): Query
 }
 
@@ -109,7 +115,7 @@ class ScriptRun<Query extends ScriptQuery> {
         this.#host.signal?.throwIfAborted()
         const isQuery = statement.command === 'SELECT' || statement.command === 'EXPLAIN'
         switchStatement(isQuery ? undefined : this.#statement)
-        const { rows, values, ...report } = await withReruns(() => this.#attempt(statement), this.session)
+        const { rows, values, ...report } = await this.#runStatement(statement)
         if (statement.writes !== undefined && report.version !== undefined && !report.skipped)
           await maintainTable(this.session, { path: statement.writes, version: report.version })
         // It has succeeded, whatever the listener throws.
@@ -124,10 +130,16 @@ class ScriptRun<Query extends ScriptQuery> {
       })
   }
 
-  async #attempt(statement: ParsedStatement): Promise<Outcome> {
+  #runStatement(statement: ParsedStatement): Promise<Outcome> {
+    const run = (txn = this.session.txn): Promise<Outcome> =>
+      withReruns(() => this.#attempt(statement, txn), this.session)
+    return this.#host.implicit?.run(CUMULATIVE.includes(statement.command), run) ?? run()
+  }
+
+  async #attempt(statement: ParsedStatement, txn: Session['txn']): Promise<Outcome> {
     let base: Snapshot | undefined
     try {
-      return await statement.run({ ...this.session, onTarget: table => (base = table) })
+      return await statement.run({ ...this.session, txn, onTarget: table => (base = table) })
     } catch (error) {
       throw await asVacuumConflict(error, base, this.session)
     }

@@ -57,6 +57,7 @@ export async function* batchLoop<Content extends object>(
       retry,
       advice: source.adviceOn?.(step),
       needsTxn: source.isReplayable ?? true,
+      inputs: opened?.inputs ?? [],
     })
     using outcomes = new WriteOutcomes(context.connection, writes.txn.txnAppId)
     if (opened !== undefined) yield { ...opened.content, txn: writes.txn }

@@ -5,7 +5,13 @@ import type { Txn } from '../delta/log/actions.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import type { ConnectionContext } from '../delta/write/transaction.ts'
-import { openBatches, type OpenBatch, type WriteState, type WriteTxn } from '../delta/write/write-txn.ts'
+import {
+  openBatches,
+  type LentTxn,
+  type OpenBatch,
+  type WriteState,
+  type WriteTxn,
+} from '../delta/write/write-txn.ts'
 import type { Batch } from './batch.ts'
 import type { HeldCheckpoint } from './held-checkpoint.ts'
 import type { Retry } from './outages.ts'
@@ -68,13 +74,15 @@ interface BatchSettings {
   jobs: BatchJobs
   retry: Retry
   advice: string | undefined
-  /** Whether to warn of a write without the batch's `txn`. */
+  /** False if a write without the batch's `txn` does no harm. */
   needsTxn: boolean
+  inputs: readonly string[]
 }
 
 /** The writes that carry the `txn` of one batch. Each table takes one. */
 export class BatchWrites implements OpenBatch, Disposable {
   readonly txn: Batch['txn']
+  readonly inputs: ReadonlySet<string>
   /** Undefined until a write has committed. */
   writtenRows: number | undefined
   readonly #jobs: BatchJobs
@@ -89,12 +97,16 @@ export class BatchWrites implements OpenBatch, Disposable {
   readonly #admitted = new Set<string>()
   /** The tables that have refused a second write. */
   readonly #refused = new Set<string>()
+  /** The tables that were written without the `txn`. */
+  readonly #withoutTxn = new Set<string>()
+  /** The writes that have the `txn` only because they read the batch. */
+  readonly #implicit = new WeakSet<WriteTxn>()
   #runningCount = 0
 
   constructor(
     context: ConnectionContext,
     checkpoint: HeldCheckpoint,
-    { isReplay, jobs, retry, advice, needsTxn }: BatchSettings,
+    { isReplay, jobs, retry, advice, needsTxn, inputs }: BatchSettings,
   ) {
     const { head } = checkpoint.state
     this.txn = { txnAppId: appIdOf(checkpoint.name, head), txnVersion: head.batch }
@@ -105,6 +117,7 @@ export class BatchWrites implements OpenBatch, Disposable {
     this.#retry = retry
     this.#advice = advice
     this.#needsTxn = needsTxn
+    this.inputs = new Set(inputs)
     openBatches.set(this.txn.txnAppId, this)
   }
 
@@ -124,6 +137,16 @@ export class BatchWrites implements OpenBatch, Disposable {
   }
 
   async #attempt<T>(given: Txn, call: (txn: WriteTxn) => Promise<T>): Promise<T> {
+    const txn = this.#writeTxn(given)
+    try {
+      return await call(txn)
+    } catch (error) {
+      this.#forgetWrites(txn)
+      throw error
+    }
+  }
+
+  #writeTxn(given: Txn): WriteTxn {
     const txn: WriteTxn = {
       ...given,
       admit: (path, table, signal) => this.#admit(txn, path, table, signal),
@@ -132,19 +155,38 @@ export class BatchWrites implements OpenBatch, Disposable {
       beforeExternalCommit: target => this.#recordExternal(target),
       countRows: rowCount => void (this.writtenRows = (this.writtenRows ?? 0) + rowCount),
     }
-    try {
-      return await call(txn)
-    } catch (error) {
-      // A script is retried as a whole, including its statements that have succeeded.
-      for (const [path, writer] of this.#writers) if (writer.txn === txn) this.#writers.delete(path)
-      throw error
-    }
+    return txn
   }
 
-  warnOfMissingTxn(connection: WriteState, path: string): void {
-    if (!this.#needsTxn) return
+  /** After a failure. A script is retried as a whole, including its statements that have succeeded. */
+  #forgetWrites(txn: WriteTxn): void {
+    for (const [path, writer] of this.#writers) if (writer.txn === txn) this.#writers.delete(path)
+  }
+
+  expectsTxn(connection: WriteState): boolean {
+    return this.#needsTxn && connection === this.#context.connection
+  }
+
+  lendTxn(path: string): LentTxn | undefined {
+    const { txnAppId: appId, txnVersion: version } = this.txn
+    // A body that first deletes the batch's rows does so in a replay too, and must then insert them again.
+    if (this.#withoutTxn.has(path) || openBatches.get(appId) !== this) return undefined
+    // An inner loop of `newRows` writes its table many times, and repeats no row.
+    if (this.#context.connection.fences.has(path)) return undefined
+    const txn = this.#writeTxn({ appId, version })
+    this.#implicit.add(txn)
+    this.#runningCount++
+    const end = (hasFailed: boolean): void => {
+      this.#runningCount--
+      if (hasFailed) this.#forgetWrites(txn)
+    }
+    return { txn, end }
+  }
+
+  noteMissingTxn(path: string): void {
+    this.#withoutTxn.add(path)
     const warned = warnedTables.get(this.#checkpoint) ?? new Set<string>()
-    if (connection !== this.#context.connection || warned.has(path) || warned.size === TABLES_MAX) return
+    if (warned.has(path) || warned.size === TABLES_MAX) return
     warnedTables.set(this.#checkpoint, warned.add(path))
     this.#context.warn(
       `${path} was written without a txn during a batch of the checkpoint ${this.#checkpoint.name}. If the loop's body ` +
@@ -194,7 +236,7 @@ export class BatchWrites implements OpenBatch, Disposable {
       this.#writers.get(path)?.replacesPart ??
       knownTable(this.#checkpoint, path)?.partialBatch === txn.version
     const check = new TableCheck({ ...this.#context, signal }, this.#checkpoint, path, table)
-    const checked = this.#check(check, path, table, replacesPart)
+    const checked = this.#check(check, path, table, { replacesPart, isImplicit: this.#implicit.has(txn) })
     this.#writers.set(path, { txn, checked, replacesPart })
     return checked
   }
@@ -221,13 +263,13 @@ export class BatchWrites implements OpenBatch, Disposable {
     check: TableCheck,
     path: string,
     table: Snapshot | undefined,
-    replacesPart: boolean,
+    { replacesPart, isImplicit }: { replacesPart: boolean; isImplicit: boolean },
   ): Promise<boolean> {
     const isAdmitted = this.#admitted.has(path)
     const mayHaveBatch = knownTable(this.#checkpoint, path) !== undefined && (this.#isReplay || isAdmitted)
     await check.checkOrder(mayHaveBatch)
     if (!isAdmitted) await check.warnOfLoss()
-    const hasBatch = mayHaveBatch && (await check.hasBatch())
+    const hasBatch = mayHaveBatch && (await check.hasBatch({ isImplicit }))
     if (hasBatch && replacesPart) {
       // The first write of the failed run was still running, and has committed only now.
       this.#refused.add(path)

@@ -40,7 +40,7 @@ export const fileEntry = z.object({
   status: z.enum(['bad', 'skipped', 'partial', 'forgotten']).optional(),
   /** Its loop deletes it after its batch, and has not recorded the outcome yet. */
   awaitsDeletion: z.boolean().optional(),
-  /** Why it was set aside. A processed file has one if a write of its batch failed in a loop without `cleanSource`. */
+  /** Why it was set aside. Up to 0.8.0, a processed file got one if a write of its batch failed without `cleanSource`. */
   reason: z.string().optional(),
 })
 export type FileEntry = z.infer<typeof fileEntry>

@@ -33,6 +33,13 @@ export interface BatchEnd extends Omit<Recovery, 'record'> {
   readonly writes: WriteOutcomes
 }
 
+/** A batch that can be read until this is disposed of. */
+export interface OpenedBatch<Content> extends Disposable {
+  content: Content
+  /** A write that reads one of these paths gets the batch's `txn`. */
+  inputs?: readonly string[]
+}
+
 /** Where the batches of a loop come from: new files, the changes of a table, the rows that one lacks, or offset ranges. */
 export interface StreamSource<Content> {
   /** A checkpoint belongs to one source for its whole life. */
@@ -54,7 +61,7 @@ export interface StreamSource<Content> {
     step: Step,
     progress: Progress,
     options: AbortOptions & { isReplay: boolean },
-  ): Promise<({ content: Content } & Disposable) | undefined>
+  ): Promise<OpenedBatch<Content> | undefined>
   /** Called when the body has ended. @returns the step to record as done */
   conclude?(step: Step, end: BatchEnd): Promise<Step>
   /** What to add to the error of a write that may have failed because of a value in this batch. */

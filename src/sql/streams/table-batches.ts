@@ -16,6 +16,8 @@ export interface FoundBatch {
   version?: number
   /** Only compactions have followed that version. */
   isLastChange?: boolean
+  /** A later commit may have deleted its rows. */
+  precedesDeletion?: boolean
 }
 
 export function appIdOf(checkpoint: string, { id }: { id: string }): string {
@@ -57,12 +59,19 @@ export async function findBatch(
   const baseVersion = begun?.tableId === table.metadata.id ? (begun.version ?? -1) : -1
   if (table.version === baseVersion) return { status: 'absent' }
   let isLastChange = true
-  for await (const { version, txns, restored, changesTable } of ancestry(context, table, Infinity)) {
+  let precedesDeletion = false
+  for await (const { version, txns, restored, changesTable, deletesRows } of ancestry(
+    context,
+    table,
+    Infinity,
+  )) {
     const batch = txns.get(txn.appId)
-    if (batch !== undefined && batch >= txn.version) return { status: 'committed', version, isLastChange }
+    if (batch !== undefined && batch >= txn.version)
+      return { status: 'committed', version, isLastChange, precedesDeletion }
     const isUndone = txns.has(undoAppId(txn)) || (restored !== undefined && precedes(known, restored, txn))
     if (batch !== undefined || isUndone || version <= baseVersion + 1) return { status: 'absent' }
     if (changesTable) isLastChange = false
+    if (deletesRows) precedesDeletion = true
   }
   return { status: table.transactions.has(txn.appId) ? 'committed' : 'unknown' }
 }

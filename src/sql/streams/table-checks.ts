@@ -80,8 +80,12 @@ export class TableCheck {
     await updateTable(this.#checkpoint, this.#path, { batch: undefined })
   }
 
-  /** Whether it has the whole unfinished batch. @throws CHECKPOINT_INVALID if it has a part, or nothing can tell */
-  async hasBatch(): Promise<boolean> {
+  /**
+   * Whether it has the whole unfinished batch.
+   * @param options.isImplicit The program has not asked to skip the write, and may have emptied the table to repeat it.
+   * @throws CHECKPOINT_INVALID if it has a part, or nothing can tell
+   */
+  async hasBatch({ isImplicit = false } = {}): Promise<boolean> {
     const found = await findBatch(this.#context, this.#known, this.#table, this.#txn)
     if (found.status === 'absent') return false
     const batch = `batch ${this.#txn.version} of the checkpoint ${this.#checkpoint.name}`
@@ -89,6 +93,11 @@ export class TableCheck {
       throw this.#invalid(
         `has only part of ${batch}, because a second write was refused. Combine the writes, and undo the first: ` +
           `${this.#howToUndo(found)}. The next run then writes the whole batch`,
+      )
+    if (isImplicit && found.precedesDeletion === true)
+      throw this.#invalid(
+        `has taken ${batch}, but rows were deleted from it since. To skip the write, pass ...batch.txn in its options. ` +
+          `To repeat it, execute \`DELETE FROM ${literal(this.#path)} WHERE false\` with ${this.#undoOptions()}`,
       )
     if (found.status === 'committed') return true
     throw this.#invalid(

@@ -22,6 +22,8 @@ export interface Ancestor {
   txns: ReadonlyMap<string, number>
   /** False for a compaction. */
   changesTable: boolean
+  /** It removes rows, and is no UPDATE or MERGE. */
+  deletesRows: boolean
   replacesAllRows: boolean
   /** For a RESTORE, the version that it has brought back, if that can still be read. */
   restored: Snapshot | undefined
@@ -54,6 +56,10 @@ export async function* ancestry(
         const changed = add ?? remove
         return changed === undefined ? metaData !== undefined : changed.dataChange !== false
       }),
+      deletesRows:
+        operation !== 'UPDATE' &&
+        operation !== 'MERGE' &&
+        actions.some(({ remove }) => remove && remove.dataChange !== false),
       replacesAllRows: replacesAllRows(String(operation), parameters),
       restored: isRestore
         ? await loadSnapshot(files, path, { signal, version: target }).catch(ignoring('NOT_FOUND'))

@@ -9,6 +9,7 @@ import { LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions, commitWarnings, type Change } from './commit-actions.ts'
+import { implicitTxn } from './implicit-txn.ts'
 import { commit } from '../commit/commit.ts'
 import { checkConflicts, conflict } from '../commit/conflicts.ts'
 import { StagedWrite } from '../commit/staged-write.ts'
@@ -251,13 +252,15 @@ export class Transaction implements Disposable {
    * @returns the new version; undefined only if the table is new, and another writer has created it first
    * @throws WRITE_CONFLICT, UNKNOWN_OUTCOME
    */
-  async commit(change: Change): Promise<number | undefined> {
+  async commit(given: Change): Promise<number | undefined> {
     const { files, signal, warn } = this.#context
     const id = this.#id
     const path = this.#path
     const base = this.#base
     const staged = this.#staged
     const options = { signal }
+    const txn = given.txn ?? (await implicitTxn({ path, base, operation: given.operation }, options))
+    const change = { ...given, txn }
     if (base !== undefined && change.dependsOn !== undefined) await this.#checkReads(base)
     const fence =
       this.adds.length > 0 && change.dataChange !== false ? this.#context.fences.get(path) : undefined

@@ -30,8 +30,20 @@ type Call<T> = (txn?: WriteTxn) => Promise<T>
 export interface OpenBatch {
   /** Runs a call of `saveAsTable` or `execute` that has the batch's `txnAppId`. */
   run<T>(txn: Txn, call: Call<T>): Promise<T>
-  /** Warns once for each table, if the loop uses the same connection. */
-  warnOfMissingTxn(connection: WriteState, path: string): void
+  /** The paths that a write reads if it reads the batch. */
+  readonly inputs: ReadonlySet<string>
+  /** Whether the writes of this connection should have the batch's `txn`. */
+  expectsTxn(connection: WriteState): boolean
+  /** For a write that has read the batch. Undefined if skipping that write in a replay could lose rows. */
+  lendTxn(path: string): LentTxn | undefined
+  /** Records a write that has committed without the `txn`, and warns once for each table. */
+  noteMissingTxn(path: string): void
+}
+
+/** The `txn` of a batch, in the hands of one write whose call has none. */
+export interface LentTxn {
+  txn: WriteTxn
+  end(hasFailed: boolean): void
 }
 
 /** By `txnAppId`, because that is all that a write knows of its batch. It may even use another connection. */
@@ -78,18 +90,6 @@ export function useFence({ fences }: WriteState, path: string, fence: Fence): ()
 /** Call it before the first `await`. A write keeps its fences to the end, even if their batches end first. */
 export function currentFences({ fences }: WriteState): Fences {
   return new Map(fences)
-}
-
-/**
- * Call it before the first `await`: only a call that begins during a batch can come from a loop's body.
- * @returns a function to call with each table that has been written
- */
-export function missingTxnWarner(connection: WriteState, { txnAppId }: TxnOptions): (path: string) => void {
-  const batches = txnAppId === undefined ? [...openBatches.values()] : []
-  return path => {
-    // The loop that fences a table repeats no write to it, even inside the batch of another loop.
-    if (!connection.fences.has(path)) for (const batch of batches) batch.warnOfMissingTxn(connection, path)
-  }
 }
 
 /** Call it before the first `await`, so that a batch knows all its running writes. @throws PLAN_INVALID */

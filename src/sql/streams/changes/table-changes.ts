@@ -13,7 +13,7 @@ import type { Batch } from '../batch.ts'
 import type { CheckpointHead, Step } from '../checkpoint-record.ts'
 import { sequencesOf } from '../checkpoint-store.ts'
 import { outageRetry } from '../outages.ts'
-import type { Progress, StreamSource } from '../source.ts'
+import type { OpenedBatch, Progress, StreamSource } from '../source.ts'
 import { FollowedTable } from './followed-table.ts'
 import type { TableChangesOptions } from './options.ts'
 import { UnitGroup } from './units.ts'
@@ -78,9 +78,13 @@ class TableChanges<Rows extends Countable> implements StreamSource<{ rows: Rows 
     step: Step,
     { head }: Progress,
     { isReplay }: { isReplay: boolean },
-  ): Promise<{ content: { rows: Rows } } & Disposable> {
+  ): Promise<OpenedBatch<{ rows: Rows }>> {
     const group = isReplay ? await this.#replayed(step, head) : this.#planned
-    return { content: { rows: this.#rowsOf(group, this.#feed) }, [Symbol.dispose]() {} }
+    return {
+      content: { rows: this.#rowsOf(group, this.#feed) },
+      inputs: [this.origin.name],
+      [Symbol.dispose]() {},
+    }
   }
 
   changed(): Promise<void> {

@@ -4,11 +4,11 @@ import type { Archive } from './archive.ts'
 import type { Inbox } from './inbox.ts'
 import { namesOf } from './paths.ts'
 
-export const FAILED_WRITE = 'a write of its batch failed'
+const FAILED_WRITE = 'a write of its batch failed'
 /** Every file of the batch stores the reason. */
 const REASON_CHARS_MAX = 400
 
-/** The entries that keep `cleanSource` from removing the files of a batch whose body has caught the error of a write. */
+/** The entries that set aside the files of a batch whose body has caught the error of a write. */
 export async function setBatchAside(
   inbox: Inbox,
   archive: Archive | undefined,
@@ -48,6 +48,6 @@ export function warnOfFailedWrite(
     ? `delete any rows of it, and run \`shoal streams retry --force ${checkpoint} PATH\``
     : `repair it, or run \`shoal streams retry ${checkpoint} PATH\``
   warn(
-    `the checkpoint ${checkpoint} sets aside ${namesOf(files)}, which cleanSource leaves in place. To load a file, ${remedy}. Cause: ${files[0].reason}`,
+    `the checkpoint ${checkpoint} sets aside ${namesOf(files)}, which stay in place. To load a file, ${remedy}. Cause: ${files[0].reason}`,
   )
 }

@@ -1,8 +1,10 @@
 import { posix } from 'node:path'
 import { ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
+import { recordReads } from '../../../rdd/dataset/job-subjects.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { ListedFile } from '../../../rdd/plan/job-runner.ts'
+import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { limitsOf, type BatchLimits } from '../batch-loop.ts'
 import {
   CHECKPOINTS,
@@ -12,15 +14,16 @@ import {
   type FileEntry,
   type Step,
 } from '../checkpoint-record.ts'
-import type { BatchEnd, Progress, Recovery, StreamSource } from '../source.ts'
+import type { BatchEnd, OpenedBatch, Progress, Recovery, StreamSource } from '../source.ts'
 import { Archive } from './archive.ts'
 import { cleanSource, forgetReplaced } from './clean-source.ts'
-import { FAILED_WRITE, setBatchAside } from './failed-batch.ts'
+import { setBatchAside } from './failed-batch.ts'
 import { checkNoTableFiles } from './files-of-tables.ts'
 import { Inbox, type FileEnvironment } from './inbox.ts'
 import { useCopies } from './input-copies.ts'
 import { checkOptions, type FileBatch, type NewFilesOptions } from './options.ts'
 import { absolutePattern, namesOf, overlaps, patternOf, storageOf } from './paths.ts'
+import { renamedEntries } from './renamed-files.ts'
 import { applyRequests, pendingRequests, removeRequests, type StoredRequest } from './requests.ts'
 import { lostFilesMessage, reviseBatch } from './unfinished-batch.ts'
 import {
@@ -28,7 +31,6 @@ import {
   entriesStep,
   isSame,
   removedAmongExcluded,
-  renamedAmong,
   unprocessed,
   type Listing,
 } from './unprocessed.ts'
@@ -104,7 +106,7 @@ export class NewFiles implements StreamSource<Content> {
     step: Step,
     { head }: Progress,
     { isReplay }: { isReplay: boolean },
-  ): Promise<({ content: Content } & Disposable) | undefined> {
+  ): Promise<OpenedBatch<Content> | undefined> {
     const { files: recorded = [], archivedBatch } = step
     if (recorded.length === 0) return undefined
     const mayBeArchived = isReplay || archivedBatch !== undefined
@@ -114,6 +116,7 @@ export class NewFiles implements StreamSource<Content> {
     const resolver = this.#inbox.files
     const guard = (paths: ReadonlySet<string>, options: AbortOptions): Promise<void> => {
       const read = files.filter(({ path }) => paths.has(path) || paths.has(patternOf(path)))
+      recordReads(read.map(({ path }) => path))
       return this.#checkUnchanged(read, options)
     }
     resolver.guards.add(guard)
@@ -123,6 +126,7 @@ export class NewFiles implements StreamSource<Content> {
         paths: files.map(({ path }) => patternOf(path)),
         files: files.map(({ path, sizeBytes }) => ({ path, sizeBytes })),
       },
+      inputs: files.flatMap(({ path }) => [path, patternOf(path)].map(shownPath)),
       [Symbol.dispose]() {
         resolver.guards.delete(guard)
         copies[Symbol.dispose]()
@@ -134,8 +138,6 @@ export class NewFiles implements StreamSource<Content> {
     if (this.#isCleaned) await end.writes.settle(this.#inbox.options)
     if (end.writes.failure === undefined) return step
     const { files = [] } = step
-    // They count as processed, but a later loop with `cleanSource` must not remove them.
-    if (!this.#isCleaned) return { ...step, files: files.map(file => ({ ...file, reason: FAILED_WRITE })) }
     return { ...step, files: await setBatchAside(this.#inbox, this.#archive, files, end) }
   }
 
@@ -180,16 +182,11 @@ export class NewFiles implements StreamSource<Content> {
 
   /** Updates the entries of known files. @returns the files to process @throws SOURCE_CHANGED */
   async *#compare(listing: Listing, progress: Progress): AsyncGenerator<Step, ListedFile[]> {
-    const { pattern, options, warn } = this.#inbox
-    const { checkpoint, onChange = 'fail' } = options
+    const { onChange = 'fail' } = this.#inbox.options
+    const renamed = await renamedEntries(this.#inbox, listing.files, progress)
+    if (renamed.length > 0) yield entriesStep(renamed, progress.head.remaining)
     const { fresh, touched } = unprocessed(listing.files, progress)
     this.#archive?.checkOutside(progress.head, fresh)
-    // In S3, all objects with the same content have the same stamp.
-    const renamed = storageOf(pattern) === 's3' ? [] : renamedAmong(fresh, progress)
-    if (renamed.length > 0)
-      warn(
-        `the checkpoint ${checkpoint} takes renamed files again: ${namesOf(renamed)}. Rename files only to names outside the pattern, or from hidden ones`,
-      )
 
     const entries = removedAmongExcluded(listing, progress).map(forgotten)
     const compared = onChange === 'ignore' ? touched.filter(({ known }) => !isLoaded(known)) : touched

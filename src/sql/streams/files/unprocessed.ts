@@ -52,18 +52,6 @@ export function removedAmongExcluded({ files, changed }: Listing, { excluded }: 
   )
 }
 
-/** The new files that were processed under another name. A rename keeps the stamp. */
-export function renamedAmong(fresh: ListedFile[], { files }: Progress): ListedFile[] {
-  if (fresh.length === 0) return []
-  const byStamp = new Map(fresh.map(file => [file.stamp, file]))
-  const renamed = new Set<ListedFile>()
-  for (const known of files.values()) {
-    const file = byStamp.get(known.stamp)
-    if (file !== undefined && isLoaded(known)) renamed.add(file)
-  }
-  return [...renamed]
-}
-
 export function isSame(a: FileVersion, b: FileVersion | undefined): boolean {
   return a.stamp === b?.stamp && a.sizeBytes === b.sizeBytes
 }

@@ -80,7 +80,7 @@ describe.each([
     const { mesh, warnings, replaceResolver } = await start()
     for await (const { rows } of mesh.tableChanges('sales', { checkpoint: 'copy' })) {
       replaceResolver()
-      await rows.select('id').saveAsTable('salaries', { mode: 'append' })
+      await mesh.parallelize(await rows.select('id').collect()).saveAsTable('salaries', { mode: 'append' })
     }
     expect(warnings).toEqual([expect.stringContaining('/tables/salaries was written without a txn')])
   })

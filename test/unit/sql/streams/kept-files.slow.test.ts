@@ -1,6 +1,8 @@
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createLocal, type FileBatch, type NewFilesOptions } from '../../../../src/index.ts'
+import { environmentOf } from '../../../../src/rdd/dataset/context.ts'
+import { HeldCheckpoint } from '../../../../src/sql/streams/held-checkpoint.ts'
 import { backUp } from '../../../support/sql/back-up.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
@@ -137,10 +139,32 @@ describe('a write whose error the body catches', () => {
     expect(await statuses()).toEqual(['partial', 'partial'])
   })
 
-  test('sets nothing aside until cleanSource is added', async () => {
-    const { run, left, statuses, warnings } = await inbox({})
+  test('sets its files aside without cleanSource too', async () => {
+    const { mesh, run, left, ids, statuses, warnings } = await inbox({})
     await run(append)
-    expect([warnings, await statuses()]).toEqual([[], []])
+    expect([warnings, await statuses()]).toEqual([[expect.stringContaining('sets aside')], ['bad', 'bad']])
+    await mesh.retryStreamFile('c', '/in/b')
+    await run(append, DELETE)
+    expect([left(), await ids()]).toEqual([['/in/a'], [2]])
+  })
+
+  test('keeps the files that 0.8.0 has counted as processed, once cleanSource is added', async () => {
+    const { mesh, run, left, statuses } = await inbox({})
+    await run(nothing)
+    {
+      await using checkpoint = new HeldCheckpoint(environmentOf(mesh).files, 'c', {
+        kind: 'files',
+        name: '/in',
+      })
+      await checkpoint.acquire({})
+      const reason = 'a write of its batch failed'
+      await checkpoint.write(state =>
+        state.next(
+          {},
+          [...state.files.values()].map(file => ({ ...file, reason })),
+        ),
+      )
+    }
     await run(append, DELETE)
     expect([left(), await statuses()]).toEqual([ALL, ['partial', 'partial']])
   })

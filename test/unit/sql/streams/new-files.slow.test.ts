@@ -1,4 +1,4 @@
-import { appendFile, mkdir, rm, utimes, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, rename, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -79,6 +79,17 @@ describe('file:', () => {
     expect(await drain(mesh, 'file:*.csv')).toEqual([pathToFileURL(join(folder, 'x.csv')).href])
     cwd.mockReturnValue('/')
     await expect(drain(mesh, 'file:*.csv')).rejects.toMatchObject({ code: 'CHECKPOINT_INVALID' })
+  })
+
+  test('a renamed file stays processed, unless it has other content under the same stamp', async () => {
+    await using temporary = await tempFolder('renamed')
+    const at = (name: string) => join(temporary.path, name)
+    await using mesh = createLocal()
+    for (const name of ['a', 'b']) await writeOld(at(name), '1')
+    await drain(mesh, `file:${temporary.path}`)
+    for (const name of ['a', 'b']) await rename(at(name), at(`${name}.1`))
+    await writeOld(at('b.1'), '2')
+    expect(await drain(mesh, `file:${temporary.path}`)).toEqual([pathToFileURL(at('b.1')).href])
   })
 
   test('a file waits while it is written, and is the same after a restore', async () => {

@@ -122,13 +122,23 @@ describe('a processed file', () => {
     expect(await drain()).toEqual([])
   })
 
-  test('is new after a rename, with a warning that a copy does not cause', async () => {
+  test('stays processed after a rename, unlike a copy', async () => {
     const { mesh, put, drain, warnings } = inbox({ '/in/a.tmp': '1' })
     await drain()
     await mesh.fs.mv('/in/a.tmp', '/in/a')
     await put('/in/copy', '1')
-    expect(await drain()).toEqual([['/in/a', '/in/copy']])
-    expect(warnings).toEqual([expect.stringContaining('takes renamed files again: /in/a. ')])
+    expect(await drain()).toEqual([['/in/copy']])
+    expect([await drain(), warnings]).toEqual([[], []])
+  })
+
+  test('frees its name for a new file when a log is rotated', async () => {
+    const { mesh, put, drain } = inbox({ '/in/log': '1', '/in/log.1': '0' })
+    await drain()
+    await mesh.fs.mv('/in/log.1', '/in/log.2')
+    await mesh.fs.mv('/in/log', '/in/log.1')
+    await put('/in/log', '2')
+    expect(await drain()).toEqual([['/in/log']])
+    expect(await drain()).toEqual([])
   })
 
   test('may be deleted and restored, which is recorded once', async () => {

@@ -176,7 +176,7 @@ describe('a mistake in the body', () => {
 
   it('is corrected by: ...batch.txn', async () => {
     await arrive(1)
-    await load(({ paths }) => append({ paths, txn: {} }))
+    await load(() => mesh.sql('select 1::double as n').saveAsTable('t', { mode: 'append' }))
     expect(warnings.splice(0)).toEqual([expect.stringContaining('...batch.txn')])
     await arrive(2)
     await interrupt()
