@@ -81,7 +81,14 @@ export type {
   PostgresSaveOptions,
   SavedToPostgres,
 } from './sql/index.ts'
-export type { ChangeBatch, StoredRow, StoredTables, StreamFile, StreamOptions } from './sql/index.ts'
+export type {
+  ChangeBatch,
+  ConnectionDefaults,
+  StoredRow,
+  StoredTables,
+  StreamFile,
+  StreamOptions,
+} from './sql/index.ts'
 export type { ChangeType, NewRowsOptions, RowBatch, TableChangesOptions } from './sql/index.ts'
 export type { NewRangesOptions, OffsetRange, RangeBatch } from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'

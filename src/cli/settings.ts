@@ -114,3 +114,11 @@ export function duration(option: string, minMs = 1): (text: string) => number {
 export function several(text: string, before: readonly string[] = []): string[] {
   return [...before, text]
 }
+
+/** A parser for the option `integers` of `connect()`. */
+export function integerType(option: string): (text: string) => 'bigint' | 'number' {
+  return text => {
+    if (text === 'bigint' || text === 'number') return text
+    throw invalidOption(option, `it is number or bigint, not ${JSON.stringify(text)}`)
+  }
+}

@@ -13,7 +13,7 @@ export type { SqlOptions, TableOptions, WorkersOf } from './api/table-registry.t
 export { Table } from './api/table.ts'
 export { plainPages, titleOf } from './api/text-table.ts'
 export { udf, type Udf, type UdfOptions } from './api/udf.ts'
-export type { StoredRow, StoredTables } from './frame/stored-tables.ts'
+export type { ConnectionDefaults, StoredRow, StoredTables } from './frame/stored-tables.ts'
 export { duckdbVersion } from './duckdb/library.ts'
 export {
   Expr,

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { wholeNumber } from '../settings.ts'
+import { integerType, wholeNumber } from '../settings.ts'
 import { command } from './command-builder.ts'
 
 export function notebookCommand(): Command {
@@ -14,6 +14,11 @@ export function notebookCommand(): Command {
       '--port <n>',
       "JupyterLab's port (default: the first free one from 8888)",
       wholeNumber('--port', 1, 65_535),
+    )
+    .option(
+      '--integers <type>',
+      'number or bigint: what 64-bit integers of tables and files are (default: bigint)',
+      integerType('--integers'),
     )
     .examples('shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture')
     .action(async (file, options, settings, self) => {
@@ -40,6 +45,11 @@ function installCommand(): Command {
     .option(
       '--sys-prefix <dir>',
       "install into this Python environment (default: JUPYTER_DATA_DIR, or the user's Jupyter data directory)",
+    )
+    .option(
+      '--integers <type>',
+      'number or bigint: what 64-bit integers of tables and files are (default: bigint)',
+      integerType('--integers'),
     )
     .option('--remove', 'remove the kernel')
     .examples('shoal jupyter install', 'shoal jupyter install --sys-prefix .venv')

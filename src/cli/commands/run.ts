@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { integerType } from '../settings.ts'
 import { command } from './command-builder.ts'
 
 export function runCommand(): Command {
@@ -39,6 +40,11 @@ export function replCommand(): Command {
     'repl',
     'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits. The history is stored in SHOAL_HISTORY, or ~/.shoal_history.',
   )
-    .examples('shoal repl', 'shoal repl --peer p3')
+    .option(
+      '--integers <type>',
+      'number or bigint: what 64-bit integers of tables and files are (default: bigint)',
+      integerType('--integers'),
+    )
+    .examples('shoal repl', 'shoal repl --integers number', 'shoal repl --peer p3')
     .runs(async () => (await import('../repl/repl.ts')).runRepl)
 }

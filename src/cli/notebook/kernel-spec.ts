@@ -10,6 +10,7 @@ import { PROGRAM } from '../own-program.ts'
 export interface InstallOptions {
   /** The folder of a Python environment. */
   sysPrefix?: string
+  integers?: string
   remove?: boolean
 }
 
@@ -33,11 +34,14 @@ const FISH = ['6 15', '28 32', '8 49'].map(at => `<path d="M${at}m0-7 9 5q12-11 
 const LOGO = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 64 64" fill="#377abe">${FISH.join('')}</svg>\n`
 
 /** `shoal jupyter install`. It needs no Python. */
-export async function install({ sysPrefix, remove }: InstallOptions, settings: Settings): Promise<void> {
+export async function install(
+  { sysPrefix, remove, integers }: InstallOptions,
+  settings: Settings,
+): Promise<void> {
   const directory = specDirectory(sysPrefix)
   const wasThere = existsSync(directory)
   if (remove === true) await inFolder(directory, () => rm(directory, { recursive: true, force: true }))
-  else await writeSpec(directory, meshEnvironment(settings))
+  else await writeSpec(directory, kernelEnvironment(settings, integers))
   if (settings.json) printJson({ directory, installed: remove !== true })
   else if (remove === true)
     print(wasThere ? `removed the kernel from ${directory}` : `there is no kernel in ${directory}`)
@@ -76,11 +80,15 @@ export async function writeSpec(directory: string, env: Record<string, string> =
     )
 }
 
-/** `--peer` and `--key` as the variables that a kernel reads. */
-export function meshEnvironment({ peer, key }: Settings): Record<string, string> {
+/** `--peer`, `--key` and `--integers` as the variables that a kernel reads. */
+export function kernelEnvironment(
+  { peer, key }: Settings,
+  integers: string | undefined,
+): Record<string, string> {
   return {
     ...(peer !== undefined && { SHOAL_PEER: peer }),
     ...(key !== undefined && { SHOAL_KEY: resolve(key) }),
+    ...(integers !== undefined && { SHOAL_INTEGERS: integers }),
   }
 }
 

@@ -11,12 +11,13 @@ import { runningPeers } from '../peer/local-peers.ts'
 import { up } from '../mesh/mesh-up.ts'
 import type { Settings } from '../settings.ts'
 import { note } from '../terminal/terminal.ts'
-import { KERNEL_SPEC, meshEnvironment, specDirectory, writeSpec } from './kernel-spec.ts'
+import { KERNEL_SPEC, kernelEnvironment, specDirectory, writeSpec } from './kernel-spec.ts'
 
 export interface NotebookOptions {
   lecture?: boolean
   browser: boolean
   port?: number
+  integers?: string
 }
 
 type CommandLine = readonly [program: string, ...words: string[]]
@@ -48,7 +49,7 @@ export async function openNotebook(
   if (path !== undefined) await prepareFile(path)
   await renewKernel()
   const words: CommandLine = [...lab, ...labArguments(path, options)]
-  const env = { ...process.env, ...meshEnvironment(settings) }
+  const env = { ...process.env, ...kernelEnvironment(settings, options.integers) }
   if (options.lecture === true) {
     await up(LECTURE_MESH, settings)
     await runLab(words, { ...env, SHOAL_PEER: undefined, SHOAL_KEY: undefined })

@@ -42,8 +42,15 @@ const PROMPT = 'shoal> '
 const UNFINISHED = 'the input ends in the middle of a statement'
 
 /** `shoal repl`. Ends with Ctrl-D, `.exit`, or the end of a piped input. */
-export async function runRepl(settings: Settings): Promise<void> {
-  await using mesh = await connect({ ...connectOptions(settings), name: 'shoal repl' })
+export async function runRepl(
+  { integers }: { integers?: 'bigint' | 'number' },
+  settings: Settings,
+): Promise<void> {
+  await using mesh = await connect({
+    ...connectOptions(settings),
+    name: 'shoal repl',
+    ...(integers && { integers }),
+  })
   await new Session(mesh, settings).run()
 }
 

@@ -1,6 +1,7 @@
 import { CapturedValues, ownFunction, type SerializedFunction } from './captured.ts'
 import { allOf, Conditions } from './conditions.ts'
 import { contentOf, Heap } from './heap.ts'
+import type { IntegerUse } from './integer-uses.ts'
 import { Interpreter } from './interpreter.ts'
 import {
   bounded,
@@ -19,6 +20,7 @@ import {
   type Key,
   type Need,
 } from './need.ts'
+import { Origins } from './origins.ts'
 import { conditionOnRow } from './passed-fields.ts'
 import type { RowCondition } from './row-condition.ts'
 import {
@@ -28,6 +30,7 @@ import {
   type Container,
   type Input,
   type Level,
+  type Origin,
   type Value,
   type Values,
 } from './values.ts'
@@ -71,6 +74,9 @@ export interface Analysis {
   conditionAsMap(after: RowCondition): RowCondition | undefined
   /** The parts of each argument that it reads, given the parts of its result that later operators read. */
   demand(result: Need): Demand
+  /** The parts of the arguments that this part of its result is. Undefined if it may be anything else. */
+  originsOf(path: readonly Key[]): Origin[] | undefined
+  integerUses(): IntegerUse[]
   assertInvariants(): void
 }
 
@@ -106,6 +112,8 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
   const row = inputs[0]!
   const isObservable = hasEffects || accumulates || mutates || interpreter.throws
   heap.finish()
+  const origins = new Origins(heap, inputs)
+  let integerUses: IntegerUse[] | undefined
   return {
     hasEffects,
     accumulates,
@@ -117,6 +125,8 @@ export function analyze(callable: Callable, { arity, level, areCapturesConstant 
     },
     conditionAsMap: after => (isObservable ? undefined : conditionOnRow(after, { row, result, heap })),
     demand: need => demandOf(result, need, inputs, heap),
+    originsOf: path => origins.of(result, path),
+    integerUses: () => (integerUses ??= heap.integers.found(values => origins.of(values, []))),
     assertInvariants: () => heap.assertInvariants(inputs),
   }
 }
@@ -130,6 +140,8 @@ function worstCase(args: Need[]): Analysis {
     conditionAsFilter: () => undefined,
     conditionAsMap: () => undefined,
     demand: () => ({ args, createsWideRow: false }),
+    originsOf: () => undefined,
+    integerUses: () => [],
     assertInvariants() {},
   }
 }

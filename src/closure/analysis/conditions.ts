@@ -1,9 +1,9 @@
 import type { AnyNode, BinaryExpression, CallExpression, TemplateLiteral } from 'acorn'
 import type { Primitive } from '../closure-graph.ts'
 import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
-import { siteOf, type Interpreter } from './interpreter.ts'
+import type { Interpreter } from './interpreter.ts'
 import type { Comparison, RowCondition } from './row-condition.ts'
-import { fieldName, type Frame, type Input, type Value, type Values } from './values.ts'
+import { siteOf, fieldName, type Frame, type Input, type Value, type Values } from './values.ts'
 
 /** Undefined if any row may pass. */
 type Condition = RowCondition | undefined

@@ -1,5 +1,6 @@
 import { invariant } from '../../base/index.ts'
 import type { Primitive } from '../closure-graph.ts'
+import { IntegerUses } from './integer-uses.ts'
 import { ANY, isIndex, readerKey, REORDERED, wholeFor, type Key } from './need.ts'
 import {
   higher,
@@ -54,6 +55,9 @@ export class Heap {
   isInPure = false
   /** The function changes an input or an object's field, so replacing an object with a copy could be observed. */
   mutates = false
+  /** The keys that it changes in some input. An index or ANY stands for all. */
+  readonly changedKeys = new Set<Key>()
+  readonly integers = new IntegerUses()
   /** Whether the current pass has learned anything. */
   hasChanged = false
   /** The label of the running function. */
@@ -161,7 +165,7 @@ export class Heap {
   }
 
   write(target: Value, key: Key, values: Values): void {
-    this.mutate(target)
+    this.mutate(target, key)
     if (target.kind === 'container' && !target.isCaptured) return this.put(target, key, values)
     if (target.kind === 'input' || target.kind === 'primitive' || target.kind === 'constant') {
       // Another input may be the same object, so the values cannot be followed.
@@ -199,7 +203,8 @@ export class Heap {
   }
 
   /** Records a change of an object. That is a side effect if the object may outlive the task. */
-  mutate(target: Value): void {
+  mutate(target: Value, key: Key = ANY): void {
+    if (target.kind === 'input') this.changedKeys.add(key)
     const isShared = target.kind === 'container' ? target.isCaptured : this.level !== LEVELS.own
     if (isShared || target === this.broadcast) this.recordEffect()
     if (target.kind !== 'container' || target.type === 'object') this.mutates = true

@@ -17,6 +17,7 @@ import {
   isNullish,
   newSite,
   PRIMITIVE,
+  siteOf,
   UNKNOWN,
   Unsupported,
   type Call,
@@ -24,7 +25,6 @@ import {
   type Closure,
   type Code,
   type Frame,
-  type Site,
   type Value,
   type Values,
 } from './values.ts'
@@ -165,7 +165,9 @@ export class Interpreter {
       }
       case 'SwitchStatement': {
         const tests = node.cases.flatMap(({ test }) => (test ? this.evaluate(test, frame) : []))
-        this.#compare(this.evaluate(node.discriminant, frame), tests)
+        const values = this.evaluate(node.discriminant, frame)
+        heap.integers.compare(siteOf(node, frame), values, tests)
+        this.#compare(values, tests)
         return node.cases.forEach(each => this.#execute(each, frame))
       }
       case 'LabeledStatement':
@@ -220,6 +222,14 @@ export class Interpreter {
       case 'UnaryExpression': {
         const operand = valueOf(node.argument)
         if (node.operator === 'delete') this.#bind(node.argument, [heap.missing], frame)
+        if (node.operator === 'typeof') heap.integers.testType(operand)
+        if (
+          node.operator === '-' &&
+          node.argument.type === 'Literal' &&
+          typeof node.argument.value === 'number' &&
+          node.argument.value > 0
+        )
+          return [heap.constant(-node.argument.value)]
         if (node.operator === 'void') return [heap.missing]
         return this.#computed(/^[-+~]$/.test(node.operator) ? operand : [])
       }
@@ -400,8 +410,10 @@ export class Interpreter {
     return [object]
   }
 
-  #binary({ operator, left, right }: BinaryExpression, frame: Frame): Values {
+  #binary(node: BinaryExpression, frame: Frame): Values {
+    const { operator, left, right } = node
     const [lefts, rights] = [this.evaluate(left, frame), this.evaluate(right, frame)]
+    this.heap.integers.apply(node, frame, lefts, rights)
     const isNullCheck = /^[=!]=$/.test(operator) && (lefts.every(isNullish) || rights.every(isNullish))
     if (operator === 'in') this.#read(rights, this.heap.keys(lefts))
     else if (operator === '===' || operator === '!==') this.#compare(lefts, rights)
@@ -442,10 +454,6 @@ export class Interpreter {
     this.heap.consume(operands)
     return [PRIMITIVE]
   }
-}
-
-export function siteOf(node: AnyNode, frame: Frame): Site {
-  return frame.sites.getOrInsertComputed(node, newSite)
 }
 
 function newFrame(closure: Closure): Frame {

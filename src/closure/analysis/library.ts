@@ -21,6 +21,9 @@ import {
 
 type Invoke = (callee: Values, call: Call) => Values
 
+/** The methods of arrays that compare strictly. */
+const SEARCHES = new Set(['includes', 'indexOf', 'lastIndexOf'])
+
 export class Library {
   readonly #heap: Heap
   readonly #invoke: Invoke
@@ -47,6 +50,7 @@ export class Library {
     const { site, args, spread } = call
     const [first = [], second = [heap.missing], third = []] = args
     const all = argumentsOf(call)
+    if (name.startsWith('Number.is')) heap.integers.testType(all)
     if (FUNCTIONS.get(name) === 'inspects') return this.#inspect(all)
     if (spread !== undefined) return heap.expose(all)
     switch (name) {
@@ -93,6 +97,11 @@ export class Library {
     const all = [receiver, ...argumentsOf(call)]
     if (receiver.kind === 'accumulator' && name === 'add') return this.#accumulate(receiver, call)
     if (!heap.isPlain(receiver) || REFLECTION.has(name)) return heap.expose(all)
+    const isSearched =
+      receiver.kind === 'input' || isList(receiver)
+        ? SEARCHES.has(name)
+        : name === 'has' && receiver.kind === 'container' && receiver.type === 'set'
+    if (isSearched) heap.integers.compare(call.site, call.args[0] ?? [], heap.elements(receiver))
     if (name === 'hasOwnProperty' && call.spread === undefined)
       return this.#hasOwn(receiver, call.args[0] ?? [])
     const known =

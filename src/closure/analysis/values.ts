@@ -40,6 +40,12 @@ export interface Input {
   isUntracked?: boolean
 }
 
+/** A part of an argument, as the caller has passed it. */
+export interface Origin {
+  argument: number
+  path: readonly Key[]
+}
+
 /** The objects that one expression creates, or a captured object. */
 export interface Container {
   kind: 'container'
@@ -149,6 +155,10 @@ export function newContainer(type: Container['type']): Container {
 
 export function newSite(): Site {
   return { containers: new Map(), calls: new Map() }
+}
+
+export function siteOf(node: AnyNode, frame: Frame): Site {
+  return frame.sites.getOrInsertComputed(node, newSite)
 }
 
 export function isNullish(value: Value): boolean {

@@ -26,6 +26,7 @@ const CONNECT_OPTIONS = {
   defaultPartitions: true,
   speculation: true,
   optimize: true,
+  integers: true,
   globals: true,
   runtimeEnv: RUNTIME_ENV_OPTIONS,
   log: true,

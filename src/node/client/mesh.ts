@@ -47,6 +47,12 @@ export interface MeshOptions extends ControlOptions {
   speculation?: boolean
   /** The default of the action option `optimize`. False disables column pruning and file skipping for RDDs. @default true */
   optimize?: boolean
+  /**
+   * The default of the option `integers` of all queries, readers and udfs. With `'number'`, 64-bit integers are numbers, and
+   * a value beyond 2^53 fails the job. `'bigint'` also allows functions to divide two columns of bigints.
+   * @default bigints
+   */
+  integers?: 'bigint' | 'number'
   /** Environment variables, additional packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
   /** Called with the upload progress of local files (`file:` paths). */
@@ -94,7 +100,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     const { onStale, onTaskOutput, onProfile } = options
     const control = new MeshControl(access, { onWarning: options.onWarning, ...(onStale && { onStale }) })
     const { fs } = control
-    const { defaultPartitions, speculation, optimize, globals } = options
+    const { defaultPartitions, speculation, optimize, integers, globals } = options
     const { onLocalFile, onClose, onWarning = emitWarning } = options
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
     const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile })
@@ -125,6 +131,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
       ...(speculation === undefined ? {} : { speculation }),
       ...(optimize === undefined ? {} : { optimize }),
+      ...(integers === undefined ? {} : { integers }),
       ...(globals === undefined ? {} : { globals }),
     })
     checkOptionsOf<MeshOperations>(this, CONTROL_OPTIONS)

@@ -7,7 +7,7 @@ import type { JsonOptions } from '../io/formats/json-line.ts'
 import { checkArgumentCounts } from '../argument-counts.ts'
 import { checkOptions, checkOptionsOf } from '../known-options.ts'
 import { emitWarning, unlessMuted } from './muted-warnings.ts'
-import { partitionCount } from '../lineage/arguments.ts'
+import { checkChoice, partitionCount } from '../lineage/arguments.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import * as sources from '../lineage/sources.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
@@ -75,6 +75,12 @@ export interface DatasetOptions {
   /** The default of {@link ActionOptions.optimize}. @default true */
   optimize?: boolean
   /**
+   * The default of the option `integers` of all queries, readers and udfs. With `'number'`, 64-bit integers are numbers, and
+   * a value beyond 2^53 fails the job. `'bigint'` also allows functions to divide two columns of bigints.
+   * @default bigints
+   */
+  integers?: 'bigint' | 'number'
+  /**
    * The size limit of a serialized closure. A larger one fails with CLOSURE_REFUSED; broadcast large values instead.
    * @default 1 MiB
    */
@@ -127,9 +133,11 @@ export class DatasetContext {
       defaultPartitions = 8,
       speculation = true,
       optimize = true,
+      integers,
       maxClosureBytes,
       globals,
     } = options
+    checkChoice('connect', 'integers', integers, ['bigint', 'number'])
     this.#namedPartitions = options.defaultPartitions
     const onWarning = unlessMuted(options.onWarning ?? emitWarning)
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
@@ -150,6 +158,7 @@ export class DatasetContext {
       persisted: new Map(),
       checkpoints: new Set(),
       defaultPartitions: partitionCount('defaultPartitions', defaultPartitions),
+      integers,
       classes,
       capture: {
         classes: classes.ids,

@@ -15,4 +15,6 @@ export interface DatasetEnvironment extends FreezeEnvironment, CaptureEnvironmen
   checkpoints: Set<string>
   /** The default partition count of parallelize and range. It also caps the default minimum of textFile. */
   defaultPartitions: number
+  /** For sources that do not have this option. */
+  integers: 'bigint' | 'number' | undefined
 }

@@ -132,6 +132,14 @@ export class JobGroups implements JobRunner {
     return await this.#optimizer
   }
 
+  /** @throws PLAN_INVALID if a function takes bigints for numbers */
+  async checkIntegers(plan: Plan, abort: AbortOptions): Promise<void> {
+    if (plan.closures.length === 0 || !plan.nodes.some(({ op }) => op === 'fragment' || op === 'files'))
+      return
+    const { checkIntegers } = await import('../optimizer/integer-check.ts')
+    await checkIntegers(plan, this.#files, abort)
+  }
+
   /** Other plans pay nothing for what guards the calls. */
   #runCalls(plan: Plan, options: RunOptions): AsyncIterable<PartialResult> {
     if (!plan.nodes.some(isCalling)) return this.#runChecked(plan, options)
@@ -154,6 +162,7 @@ export class JobGroups implements JobRunner {
   async *#runOptimized(plan: Plan, { labels, ...options }: RunOptions): AsyncGenerator<PartialResult> {
     const optimizer = labels && (await this.optimizer(labels))
     const { isHelper = false, signal } = options
+    await this.checkIntegers(plan, { signal })
     const optimized = await optimizer?.optimizeJob(plan, {
       isHelper,
       hold: (fileIds, owners) => this.#files.hold(fileIds, owners, { signal }),

@@ -9,9 +9,10 @@ import {
   union,
   WHOLE,
   within,
+  type Key,
   type Need,
 } from '../../closure/analysis/need.ts'
-import { LEVELS, type Level } from '../../closure/analysis/values.ts'
+import { LEVELS, type Level, type Origin } from '../../closure/analysis/values.ts'
 import type { RowCondition } from '../../closure/index.ts'
 import { builtinModel } from '../engine/builtins.ts'
 import { pureNodesOf } from '../lineage/assemble-plan.ts'
@@ -141,6 +142,7 @@ const INERT = {
   hasEffects: false,
   accumulates: false,
   mutates: false,
+  integerUses: () => [],
   assertInvariants() {},
 } satisfies Partial<Operator>
 
@@ -192,7 +194,8 @@ export class OperatorRules {
       args: Array.from({ length: parents }, (_, side) => needOfSide(node, need, side)),
       createsWideRow: false,
     })
-    const operator = { ...INERT, level, demand }
+    const originsOf: Operator['originsOf'] = path => originsInParents(node, path, parents)
+    const operator = { ...INERT, level, demand, originsOf }
     return [PASS_ELEMENTS.has(node.op) ? { ...operator, conditionBefore: after => after } : operator]
   }
 
@@ -220,7 +223,15 @@ export class OperatorRules {
       const partitions = analysis.demand(within(ANY, need))
       return { ...partitions, args: partitions.args.map(elementNeed) }
     }
-    return { ...analysis, demand }
+    return {
+      ...analysis,
+      demand,
+      originsOf: path => analysis.originsOf([ANY, ...path])?.map(inElement),
+      integerUses: () =>
+        analysis
+          .integerUses()
+          .map(use => ({ ...use, bigints: use.bigints.map(inElement), numbers: use.numbers.map(inElement) })),
+    }
   }
 
   #analysis(model: Model, args: readonly Callable[], level: Level, arity: number): Analysis {
@@ -273,6 +284,23 @@ function needOfSide({ op }: PlanNode, need: Need, side: number): Need {
   if (op === 'cartesian') return part(need, side)
   if (op === 'cogroup') return union(within('0', WHOLE), within('1', elementNeed(part(part(need, 1), side))))
   return PASS_ELEMENTS.has(op) ? need : WHOLE
+}
+
+/** Like `needOfSide`, for `originsOf`. */
+function originsInParents({ op }: PlanNode, path: readonly Key[], parents: number): Origin[] | undefined {
+  const [first, side, , ...inValue] = path
+  const isSide = (key: Key | undefined): boolean => typeof key === 'string' && Number(key) < parents
+  if (op === 'cartesian')
+    return isSide(first) ? [{ argument: Number(first), path: path.slice(1) }] : undefined
+  if (op === 'cogroup' && first === '1' && isSide(side) && path.length > 2)
+    return [{ argument: Number(side), path: ['1', ...inValue] }]
+  const passes = PASS_ELEMENTS.has(op) || (op === 'cogroup' && first === '0')
+  return passes ? Array.from({ length: parents }, (_, argument) => ({ argument, path })) : undefined
+}
+
+/** The arguments of models are whole partitions. */
+function inElement({ argument, path }: Origin): Origin {
+  return { argument, path: path.slice(1) }
 }
 
 function closuresIn(callables: readonly Callable[]): Uint8Array[] {

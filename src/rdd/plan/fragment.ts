@@ -11,6 +11,7 @@ export type { Column, RowOptions } from './schema/fragment-schema.ts'
 export type Fragment = z.infer<typeof schema.fragment>
 export type FragmentOutput = z.infer<typeof schema.output>
 export type FragmentFunction = z.infer<typeof schema.fragmentFunction>
+export type ArgumentPart = z.infer<typeof schema.argumentPart>
 export type QueryTraits = z.infer<typeof schema.queryTraits>
 export type InputSource = z.infer<typeof schema.source>
 export type Cut = z.infer<typeof schema.cut>

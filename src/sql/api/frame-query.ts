@@ -89,11 +89,13 @@ function sharedOptions(queries: readonly SqlQuery[]): QueryOptions {
   if (other !== undefined)
     throw sqlInvalid(`DataFrames in ${zone} and ${other} cannot be combined: give their sources one timeZone`)
   let shared: QueryOptions = {}
-  for (const { timeZone, meshOnly, tuning } of queries.map(({ options }) => options))
+  for (const { timeZone, meshOnly, tuning, integers } of queries.map(({ options }) => options))
     shared = {
       ...shared,
       ...(timeZone !== undefined && { timeZone }),
       ...(meshOnly === true && { meshOnly }),
+      // 'number' converts the columns of its own source. 'bigint' allows divisions in the functions that follow.
+      ...(integers === 'bigint' && { integers }),
       tuning: { ...shared.tuning, ...tuning },
     }
   return shared

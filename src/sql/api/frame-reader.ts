@@ -221,12 +221,13 @@ export class FrameReader {
     method: string,
     name: string,
     from: string,
-    options: QueryOptions,
+    given: QueryOptions,
     schema: Schema | undefined,
     types: Schema = {},
     internal: Record<string, TableSource> = {},
   ): DataFrame<Row> {
     const context = this.#context
+    const options = this.#tables.withDefaults(given)
     const sql = sourceSql(from, options, schema)
     const scope = this.#tables.scope(sql, options, true, internal)
     const table = scope.query(sql, scope.options)
@@ -359,5 +360,12 @@ export function toFrame<Row extends object>(
     .map((source): typeof source => source && (abort => source({ ...abort, asValues: true })))
   const rows = new RDD<object>(environment, lineage, sources && new Set(sources))
   const tables = { rdd: { rows, nested: true, ...(columns && { columns }), ...(types && { types }) } }
-  return frameOf(context, 'toDF', 'rdd', environment.context().sql('FROM rdd', { ...settings, tables }))
+  // The bigints of an RDD stay bigints, whatever the default for sources is.
+  const integers = environment.integers && ({ integers: 'bigint' } as const)
+  return frameOf(
+    context,
+    'toDF',
+    'rdd',
+    environment.context().sql('FROM rdd', { ...settings, ...integers, tables }),
+  )
 }

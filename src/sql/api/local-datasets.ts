@@ -61,6 +61,7 @@ const LOCAL_OPTIONS = {
   maxClosureBytes: true,
   speculation: true,
   optimize: true,
+  integers: true,
   globals: true,
   runtimeEnv: RUNTIME_ENV_OPTIONS,
   onWarning: true,

@@ -11,7 +11,13 @@ import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
-import type { StoredName, StoredOptions, StoredRow, StoredTables } from '../frame/stored-tables.ts'
+import type {
+  DefaultIntegers,
+  StoredName,
+  StoredOptions,
+  StoredRow,
+  StoredTables,
+} from '../frame/stored-tables.ts'
 import type { ConnectionState } from '../sources/connection-state.ts'
 import type { FileBatch, NewFilesOptions } from '../streams/files/options.ts'
 import type { StreamFile } from '../streams/files/stream-files.ts'
@@ -124,7 +130,7 @@ export class SqlContext extends DatasetContext {
   ): RDD<T> {
     for (const name of ['integers', 'decimals', 'dates', 'binary'] as const)
       checkChoice('parquet', name, options[name], PARQUET_VALUES[name])
-    const { lineage, types } = parquetSource(path, options, this.#environment)
+    const { lineage, types } = parquetSource(path, this.#tables.withDefaults(options), this.#environment)
     return new RDD(this.#environment, lineage, new Set([types]))
   }
 
@@ -155,7 +161,7 @@ export class SqlContext extends DatasetContext {
     options?: SqlOptions<NoInfer<Result>>,
   ): Table<Result>
   sql(text: string, options: SqlOptions = {}): Table {
-    const scope = this.#tables.scope(text, options, true)
+    const scope = this.#tables.scope(text, this.#tables.withDefaults(options), true)
     return scope.query(text, scope.options)
   }
 
@@ -165,7 +171,7 @@ export class SqlContext extends DatasetContext {
     options: TableOptions & { columns: Columns },
   ): Table<DeclaredRow<Columns, Result>>
   /** Reads the latest version of a table or view whose columns {@link StoredTables} declares. Lazy, like the others. */
-  table<Name extends keyof StoredTables, Integers extends 'bigint' | 'number' = 'bigint'>(
+  table<Name extends keyof StoredTables, Integers extends 'bigint' | 'number' = DefaultIntegers>(
     name: StoredName<Name>,
     options?: TableOptions & StoredOptions<Integers>,
   ): Table<StoredRow<Name, Integers extends 'number' ? number : bigint>>
@@ -200,7 +206,7 @@ export class SqlContext extends DatasetContext {
     text: string,
     options: ExecuteOptions<NoInfer<Result>> = {},
   ): Promise<StatementResult<Result>> {
-    return await execute<Result>(this.#environment, this.#tables, text, options)
+    return await execute<Result>(this.#environment, this.#tables, text, this.#tables.withDefaults(options))
   }
 
   /** Yields the changes of a table whose columns {@link StoredTables} declares. */
@@ -239,7 +245,10 @@ export class SqlContext extends DatasetContext {
     const { tableChanges } = await import('./query-engine.ts')
     const { files, connection, onWarning: warn } = this.#environment
     const frameOf = (sql: string, origin: QueryOrigin): ChangeBatch<object>['rows'] =>
-      toFrame(this.#tables.context, this.#tables.scope(sql, {}).query(sql, {}, origin))
+      toFrame(
+        this.#tables.context,
+        this.#tables.scope(sql, {}).query(sql, this.#tables.withDefaults({}), origin),
+      )
     yield* tableChanges({ files, connection, warn, frameOf }, table, options)
   }
 

@@ -74,6 +74,12 @@ export class TableRegistry {
     this.context = { environment, workers: ({ options }) => workers(options), store }
   }
 
+  /** Adds the connection's `integers` to the options of a source. */
+  withDefaults<Options extends Pick<QueryOptions, 'integers'>>(options: Options): Options {
+    const { integers = this.#environment.integers } = { ...options }
+    return integers === undefined ? options : { ...options, integers }
+  }
+
   register(name: string, content: TableContent): void {
     const source = this.#sourceOf('registerTable', name, content, true)
     const shown =

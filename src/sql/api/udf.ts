@@ -23,6 +23,12 @@ export interface UdfOptions<CallsOnNull extends boolean = boolean> {
    * @default whether its source names `Math.random`, the clock or the like
    */
   volatile?: boolean
+  /**
+   * The type in which it gets integers of more than 32 bits. With `'number'`, a value beyond 2^53 fails the query.
+   * `'bigint'` also allows it to divide two of them.
+   * @default the option of `connect()`, or else bigints
+   */
+  integers?: 'bigint' | 'number'
 }
 
 /** A function for queries, as {@link udf} returns it. `Null` is `null` if a NULL argument gives NULL without a call. */
@@ -47,7 +53,7 @@ type Synchronous<Returned> = 0 extends 1 & Returned
 
 const ONLY_IN_QUERIES =
   'only queries and DataFrames can call one: elsewhere, call the function that udf() got'
-const OPTIONS = { callsOnNull: true, volatile: true } satisfies OptionNames<UdfOptions>
+const OPTIONS = { callsOnNull: true, volatile: true, integers: true } satisfies OptionNames<UdfOptions>
 
 /**
  * Makes a function callable in queries and DataFrames. It runs inside the DuckDB of each task, and travels like any
@@ -83,13 +89,15 @@ export function udf(type: string, fn: UdfDefinition['fn'], options?: UdfOptions)
         'use mapAsync() or flatMap() on the rows of the query',
     )
   checkOptions('udf', options, OPTIONS)
-  const { callsOnNull = false, volatile: isVolatile } = options ?? {}
+  const { callsOnNull = false, volatile: isVolatile, integers } = options ?? {}
   if (typeof callsOnNull !== 'boolean')
     throw sqlInvalid(`callsOnNull is true or false, not ${inspect(callsOnNull)}`)
   if (isVolatile !== undefined && typeof isVolatile !== 'boolean')
     throw sqlInvalid(`volatile is true or false, not ${inspect(isVolatile)}`)
+  if (integers !== undefined && integers !== 'bigint' && integers !== 'number')
+    throw sqlInvalid(`integers is 'bigint' or 'number', not ${inspect(integers)}`)
   checkType(type)
-  const definition = { returns: type, callsOnNull, isVolatile, site, fn }
+  const definition = { returns: type, callsOnNull, isVolatile, integers, site, fn }
   const call = (...operands: unknown[]): Expr<never> => {
     if (runningCallbacks.length > 0 || operands.some(each => each instanceof Expr))
       return udfCall(definition, operands)

@@ -342,7 +342,9 @@ export class Database implements AsyncDisposable {
     signal?.addEventListener('abort', interrupt)
     try {
       using _exit = slots && forceExitIf(() => true)
-      return await guardCall(call, () => this.#connection.interrupt())
+      const result = await guardCall(call, () => this.#connection.interrupt())
+      if (slots?.failure) throw slots.failure.thrown
+      return result
     } catch (cause) {
       signal?.throwIfAborted()
       const error = new DuckError(cause)

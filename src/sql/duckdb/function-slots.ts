@@ -1,5 +1,6 @@
 import type { DuckDBConnection, DuckDBType } from '@duckdb/node-api'
 import type { DataChunk, ScalarFunctionMainFunction, Vector } from '@duckdb/node-bindings'
+import { hasCode } from '../../base/errors.ts'
 import { guardCallback } from '../../base/process/termination-guard.ts'
 import { loadBindings, type Library } from './library.ts'
 import type { DuckError } from './sql-errors.ts'
@@ -17,7 +18,7 @@ export interface VectorFunction {
 /** DuckDB cannot drop a function, so an instance's callbacks forward to the functions of its current user. @internal */
 export class FunctionSlots {
   current: ReadonlyMap<string, VectorFunction> | undefined
-  /** What a function has thrown. Nothing in SQL can catch that, because TRY refuses volatile functions. */
+  /** What a function has thrown. It fails the statement, even inside TRY. */
   failure: { thrown: unknown } | undefined
   /** What a twin has thrown last. TRY catches that, but a window does not. */
   #twinFailure: { thrown: unknown } | undefined
@@ -50,7 +51,8 @@ export class FunctionSlots {
       try {
         guardCallback(() => this.current!.get(name)!.call(input, output))
       } catch (thrown) {
-        if (name.startsWith(TRY_PREFIX)) this.#twinFailure = { thrown }
+        // TRY would turn a mistake of the program into a NULL for every row.
+        if (name.startsWith(TRY_PREFIX) && !hasCode(thrown, 'PLAN_INVALID')) this.#twinFailure = { thrown }
         else this.failure ??= { thrown }
         this.#api.scalar_function_set_error(info, FAILED)
       }

@@ -2,6 +2,7 @@ import type { TemporalTime, TemporalValue } from '../../base/temporal.ts'
 import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import type { Flat, UntypedRow, With } from './row-types.ts'
 import type { SqlTypeValue } from './sql-type.ts'
+import type { DefaultInteger } from './stored-tables.ts'
 
 /** The rows that have these SQL types. */
 type SchemaRow<Types> = Flat<{
@@ -28,7 +29,7 @@ export interface ValueOptions<I = Integers, D = Decimals, T = Dates> {
 
 /** The JavaScript types that these options choose. */
 export interface Conversions<I, D, T> {
-  integer: undefined extends I ? bigint : I extends 'number' ? number : bigint
+  integer: undefined extends I ? DefaultInteger : I extends 'number' ? number : bigint
   decimal: undefined extends D ? number : D extends 'string' ? string : number
   date: undefined extends T ? Date : T extends 'string' ? string : Date
 }

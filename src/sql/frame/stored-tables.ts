@@ -3,8 +3,17 @@ import type { SqlTypeInput, SqlTypeValue } from './sql-type.ts'
 /** The SQL types of the columns of stored tables and views. The file that `shoal types` prints fills it. */
 export interface StoredTables {}
 
+/**
+ * Tells the compiler of `connect({ integers: 'number' })`, for rows whose types come from declared columns. Add
+ * `declare module 'shoal' { interface ConnectionDefaults { integers: 'number' } }` to the program.
+ */
+export interface ConnectionDefaults {}
+
+export type DefaultIntegers = ConnectionDefaults extends { integers: 'number' } ? 'number' : 'bigint'
+export type DefaultInteger = DefaultIntegers extends 'number' ? number : bigint
+
 /** A row of a table or view in {@link StoredTables}. `Integer` is `number` for `integers: 'number'`. */
-export type StoredRow<Name extends keyof StoredTables, Integer = bigint> = {
+export type StoredRow<Name extends keyof StoredTables, Integer = DefaultInteger> = {
   [Column in keyof StoredTables[Name]]: Read<StoredTables[Name][Column], Integer>
 } & {}
 

@@ -1,8 +1,11 @@
 import type { DuckDBType } from '@duckdb/node-api'
 import { invariant } from '../../base/errors.ts'
+import type { Origin } from '../../closure/analysis/values.ts'
 import { watchedCallback } from '../../closure/index.ts'
 import { jsonText } from '../../rdd/io/formats/json-text.ts'
 import { Mismatch, writerOf } from '../../rdd/io/formats/parquet/writer/column-writers.ts'
+import { invalid } from '../../rdd/lineage/arguments.ts'
+import { isBigintAt, mistakeOf, pathText, type NumericPart } from '../../rdd/optimizer/integer-mistakes.ts'
 import { abbreviate, failedWith } from '../../rdd/task/failed-element.ts'
 import { isPromise, notAwaited } from '../../rows/values/awaited.ts'
 import { containsKind, containsType, isUnnamedStruct, type DataType } from '../../rows/types/data-type.ts'
@@ -60,9 +63,15 @@ function vectorFunction(
   const api = loadBindings()
   const cannotGet = (what: string): string => `${label} gets ${what}: cast the argument to VARCHAR`
   const warn = (topic: string): void => host.warn(topic, cannotGet('microseconds, which a Date drops'))
-  const convert = valueConverter(duckdb, label, {}, { warn }, (value, holder) => {
-    throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
-  })
+  const convert = valueConverter(
+    duckdb,
+    label,
+    { ...(udf.integers && { integers: udf.integers }) },
+    { warn },
+    (value, holder) => {
+      throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
+    },
+  )
   const reader = { duckdb, api, convert, slicesText: true }
   const returns = parseDeclaredType(label, udf.returns)
   const toJson = (value: unknown): string => jsonText(value, label.replace(/\(\)$/, ''))
@@ -143,6 +152,7 @@ function vectorFunction(
       if (needsCast(parseSqlType(String(type)))) throw sqlFailed(cannotGet(`the type ${String(type)}`))
       return { handle, type, size }
     })
+    checkIntegers(udf, label, vectors)
     const isText = vectors.length === 1 && vectors[0]!.type.typeId === duckdb.DuckDBTypeId.VARCHAR
     const repeats = isText ? repeatsIn(vectors[0]!) : undefined
     const rows = repeats?.rows ?? ROWS.slice(0, size)
@@ -158,6 +168,20 @@ function vectorFunction(
     profile.ms += performance.now() - startMs
   }
   return { type: duckType(duckdb, returns), call: watchedCallback(call) }
+}
+
+/** @throws PLAN_INVALID if the function takes bigints among these arguments for numbers */
+function checkIntegers({ integerUses = [] }: UdfDefinition, label: string, vectors: readonly Vector[]): void {
+  const partOf = ({ argument, path }: Origin): NumericPart | undefined => {
+    const vector = vectors[argument]
+    const isBigint = isBigintAt(vector && parseSqlType(String(vector.type)), path)
+    const name = pathText([`argument ${argument + 1}`, ...path])
+    return isBigint === undefined ? undefined : { name, isBigint, isChosen: false }
+  }
+  for (const use of integerUses) {
+    const mistake = mistakeOf(use, use.bigints.map(partOf), use.numbers.map(partOf), 'udf()')
+    if (mistake !== undefined) throw invalid(`${label} ${mistake}`)
+  }
 }
 
 /** Whether a function cannot get values of this type in the form that rows have. */

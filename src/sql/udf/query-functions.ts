@@ -40,16 +40,27 @@ export class QueryFunctions {
     // The trial capture reports the warnings, as that of an operator does.
     for (const { fn } of called.values()) operatorFn({ environment }, fn, 'udf')
     const plan = captureAll(called.values(), environment)
-    this.captured = Array.from(called, ([name, { fn, site, returns, callsOnNull, isVolatile: declared }]) => {
-      const closure = plan.closureOf(fn)
-      if (closure.handles.some(handle => handle instanceof Accumulator))
-        throw sqlInvalid(
-          `the udf${site ? ` at ${site}` : ''} uses an accumulator, but DuckDB may call it more or less often than ` +
-            'once a row: return the amount and sum it in the query, or count in map()',
-        )
-      const isVolatile = declared ?? seemsVolatile(closure.bytes)
-      return { name, returns, callsOnNull, isVolatile, ...(site !== undefined && { site }), fn: closure }
-    })
+    this.captured = Array.from(
+      called,
+      ([name, { fn, site, returns, callsOnNull, isVolatile: declared, integers }]) => {
+        const closure = plan.closureOf(fn)
+        if (closure.handles.some(handle => handle instanceof Accumulator))
+          throw sqlInvalid(
+            `the udf${site ? ` at ${site}` : ''} uses an accumulator, but DuckDB may call it more or less often than ` +
+              'once a row: return the amount and sum it in the query, or count in map()',
+          )
+        const isVolatile = declared ?? seemsVolatile(closure.bytes)
+        return {
+          name,
+          returns,
+          callsOnNull,
+          isVolatile,
+          ...(site !== undefined && { site }),
+          ...(integers && { integers }),
+          fn: closure,
+        }
+      },
+    )
   }
 
   /** Whether they would capture other values now. */

@@ -167,6 +167,12 @@ test('piped input runs to its end, and an error in it sets the exit code to 1', 
   expect(wrong.stderr).toMatch(/^error: ReferenceError: nope is not defined/)
 })
 
+test('--integers number makes counts numbers', async () => {
+  const input = `await mesh.sql('select count(*) as n').first()\n`
+  const result = await shoal(['repl', '--integers', 'number'], { cwd, env, input })
+  expect(result).toMatchObject({ code: 0, stdout: '{ n: 1 }\n' })
+})
+
 test('input from a pipe runs dot commands, and explains other lines that begin with a dot', async () => {
   const fine = await shoal(['repl'], { cwd, env, input: '.status\n.fsck /\n.5 + 1\n' })
   expect(fine).toMatchObject({

@@ -3,6 +3,7 @@ import { connect, type JobEvent, type Mesh } from '../../../node/index.ts'
 import { formatTaskOutput, type TaskOutput } from '../../../rdd/client.ts'
 import { RunningJobs } from '../../job/running-jobs.ts'
 import { SkewWarnings } from '../../job/skew-warnings.ts'
+import { integerType } from '../../settings.ts'
 import { Cell } from './cell.ts'
 
 /** Maximum entries in the job-to-cell map. Output of older jobs goes to the latest cell. */
@@ -67,7 +68,9 @@ export class NotebookMesh {
     if (old !== undefined && this.#mayBeDisconnected) this.#mayBeDisconnected = await isGone(old)
     if (old !== undefined && !this.#mayBeDisconnected) return old
     try {
+      const integers = process.env['SHOAL_INTEGERS']
       const mesh = await connect({
+        ...(integers && { integers: integerType('SHOAL_INTEGERS')(integers) }),
         name: 'shoal notebook',
         onTaskOutput: output => this.#onTaskOutput(output),
       })

@@ -130,6 +130,7 @@ async function submit<R>(
   const labels = runner.labels(options)
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   checkDetachable(plan)
+  await runner.checkIntegers(plan, { signal })
   await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })

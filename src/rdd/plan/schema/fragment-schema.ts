@@ -264,6 +264,9 @@ export const output = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('columns') }),
 ])
 
+/** A part of an argument of a function: field names and list indices lead to it. */
+export const argumentPart = z.object({ argument: count, path: texts })
+
 /** A JavaScript function that SQL calls. `UdfDefinition` documents the other fields. */
 export const fragmentFunction = z.object({
   /** In lower case. */
@@ -274,6 +277,17 @@ export const fragmentFunction = z.object({
   isVolatile: z.boolean(),
   /** The task is a trial: in place of rows, it returns whether these functions are costly. */
   isTimed: z.literal(true).exactOptional(),
+  integers: z.enum(['bigint', 'number']).exactOptional(),
+  integerUses: z
+    .array(
+      z.object({
+        kind: z.enum(['comparison', 'division']),
+        bigints: z.array(argumentPart),
+        numbers: z.array(argumentPart),
+        constant: z.number().exactOptional(),
+      }),
+    )
+    .exactOptional(),
   site: text.exactOptional(),
   fn: closureRef,
 })

@@ -31,7 +31,11 @@ export interface QuerySpec {
   days: Pins['days'] | undefined
   /** The time zone of the submitted program, unless it is UTC or the query names its own. */
   runZone: string | undefined
-  environment: FreezeEnvironment & { connection: ConnectionState; onWarning: (text: string) => void }
+  environment: FreezeEnvironment & {
+    connection: ConnectionState
+    onWarning: (text: string) => void
+    integers?: 'bigint' | 'number' | undefined
+  }
   workers: (action: ActionContext) => Promise<Workers>
   store: Store
 }

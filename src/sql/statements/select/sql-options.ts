@@ -120,14 +120,19 @@ export function warnOfNanoseconds(
     )
 }
 
-/** `dates` gets no default, because an explicit 'date' accepts rounding without a warning. */
+/** `integers` and `dates` get no default, because an explicit 'bigint' or 'date' accepts a loss of digits. */
 export function rowOptionsOf({
-  integers = 'bigint',
+  integers,
   decimals = 'number',
   dates,
   asText = false,
 }: RowOptions): RowOptions {
-  return { integers, decimals, ...(dates !== undefined && { dates }), asText }
+  return {
+    ...(integers !== undefined && { integers }),
+    decimals,
+    ...(dates !== undefined && { dates }),
+    asText,
+  }
 }
 
 /** @throws SQL_INVALID naming each column that differs from what was declared */

@@ -50,6 +50,7 @@ import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
 import { collatesColumns, LOST_COLLATION } from '../../meanings/lost-collations.ts'
 import { seemsCheap } from '../../udf/cheapness.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
+import { withIntegers } from '../../udf/integer-arguments.ts'
 import { QueryFunctions } from '../../udf/query-functions.ts'
 import {
   distinctValues,
@@ -102,7 +103,11 @@ export class SqlQuery implements ComputedSource {
     refuseSparkSyntax(tokensOf(text))
     this.#functions =
       given ?? new QueryFunctions(new Map(Object.entries(options.functions ?? {})), context.environment)
-    const functions = this.#functions.captured.filter(({ name }) => calledIn(text).includes(name))
+    // A query's 'number' converts only its results, because its udfs may be written for bigints.
+    const integers = options.integers === 'bigint' ? 'bigint' : context.environment.integers
+    const functions = this.#functions.captured
+      .filter(({ name }) => calledIn(text).includes(name))
+      .map(udf => withIntegers(udf, integers))
     if (view !== undefined && functions.length > 0)
       throw sqlRefused(
         `a view cannot call the udf ${functions[0]!.name}(), which other programs lack: store its results with CREATE TABLE AS`,
