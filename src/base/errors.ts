@@ -97,7 +97,7 @@ export interface ErrorDetails {
   TASK_OOM: { peer: string; stage: number; partition: number; limitBytes: number; elements?: string[] }
   TASK_MEMORY: { operator: string; bytes: number; limitBytes: number }
   TASK_TIMEOUT: { peer: string; stage: number; partition: number; timeoutMs: number; elements?: string[] }
-  TASK_NONDETERMINISTIC: { job: string; shuffle: string }
+  TASK_NONDETERMINISTIC: { job?: string; shuffle?: string }
   TASK_POISON: { stage: number; partition: number; peers: string[]; elements?: string[] }
   /** A partition of a checkpoint is gone, from its directory or from the peers' caches, and its lineage was truncated. */
   CHECKPOINT_LOST: { partition: number; operator: string }
@@ -223,7 +223,7 @@ export function fromWire(wire: WireError): ShoalError {
   const { thrown, ...details } = wire.details
   const cause = typeof thrown === 'string' ? decodeThrown(thrown) : wire.cause && fromWire(wire.cause)
   const options = cause === undefined ? undefined : { cause }
-  const error = new ShoalError(wire.code, details as ErrorDetails[ErrorCode], wire.message, options)
+  const error = new ShoalError(wire.code, details, wire.message, options)
   if (typeof thrown === 'string') thrownTexts.set(error, thrown)
   return error
 }

@@ -3,6 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { actionSite } from '../call-site.ts'
 import { isCalling } from '../plan/calls.ts'
+import { ofOneVersion } from '../plan/input-version.ts'
 import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import { isLineageNeeded, omitsLineage } from '../plan/omitted-lineage.ts'
 import type { Plan } from '../plan/plan.ts'
@@ -240,7 +241,7 @@ export class JobGroups implements JobRunner {
         ...(callSite !== undefined && { callSite }),
       }
       const partials = omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
-      for await (const partial of partials) {
+      for await (const partial of ofOneVersion(partials)) {
         if (options.isHelper === true) this.#variables.helperUpdates(partial.updates)
         else updates.take(partial.partition, partial.updates)
         yield partial

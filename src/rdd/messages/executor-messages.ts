@@ -7,6 +7,7 @@ import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/p
 import {
   callCounts,
   endedOutcome,
+  inputVersion,
   packedLocations,
   requester,
   stage,
@@ -230,6 +231,7 @@ export const inventoryBody = z.object({
       shuffle: z.object({ key: z.string(), map: count }).exactOptional(),
       checksum: count,
       sizeBytes: count,
+      inputs: inputVersion.exactOptional(),
     }),
   ),
 })

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { bytes, count } from '../plan/schema/fields.ts'
-import { taskId } from '../plan/schema/task-schema.ts'
+import { inputVersion, taskId } from '../plan/schema/task-schema.ts'
 
 /** Fields that several job messages share. */
 
@@ -18,6 +18,7 @@ export const resultOffer = z.object({
   rows: count,
   /** The length of the accumulator updates at the end of the result. */
   updateBytes: count.exactOptional(),
+  inputs: inputVersion.exactOptional(),
   inline: bytes.exactOptional(),
 })
 

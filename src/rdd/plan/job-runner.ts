@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { SkipOptions } from '../../base/hidden-files.ts'
 import type { Revision } from '../../base/revision.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
+import type { InputVersion } from './input-version.ts'
 import type { FileStore } from './file-store.ts'
 import type { FoundFile } from './inputs/file-layout.ts'
 import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variables.ts'
@@ -93,16 +94,24 @@ export interface PartialResult {
   spooled?: AsyncIterable<Uint8Array>
   /** What its task added to accumulators. */
   updates?: Uint8Array
+  inputs?: InputVersion
 }
+
+export type { InputVersion }
 
 /** Splits a received result into its rows and its accumulator updates. */
 export function partialOf(
   partition: number,
-  { bytes, updateBytes }: { bytes: Uint8Array; updateBytes?: number | undefined },
+  {
+    bytes,
+    updateBytes,
+    inputs,
+  }: { bytes: Uint8Array; updateBytes?: number | undefined; inputs?: InputVersion | undefined },
 ): PartialResult {
-  if (updateBytes === undefined) return { partition, bytes }
+  const whole = { partition, bytes, ...(inputs && { inputs }) }
+  if (updateBytes === undefined) return whole
   const end = bytes.byteLength - updateBytes
-  return { partition, bytes: bytes.subarray(0, end), updates: bytes.subarray(end) }
+  return { ...whole, bytes: bytes.subarray(0, end), updates: bytes.subarray(end) }
 }
 
 export interface JobRunner {

@@ -1,7 +1,9 @@
 import type { WireError } from '../../base/errors.ts'
+import { areMixed, inputsOf } from '../plan/input-version.ts'
 import type { JobTerminator } from './job-terminator.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
-import type { TaskId } from '../plan/task.ts'
+import type { JobSpec } from './scheduler-types.ts'
+import type { Stage, TaskId } from '../plan/task.ts'
 
 /**
  * The scheduler's handling of indeterminate stages. A recomputed map output may differ from the lost one if user code
@@ -24,6 +26,37 @@ export class ChangedOutputs {
   isStale(jobId: string, id: TaskId): boolean {
     const staleBelow = this.#state.jobs.get(jobId)?.task(id)?.staleBelow
     return staleBelow !== undefined && (id.term !== this.#state.term || id.attempt < staleBelow)
+  }
+
+  /**
+   * The shuffles of these jobs that were computed from another version of their inputs, as under an earlier leader.
+   * @param completed Looks only at the stages that write or read this shuffle.
+   */
+  *outdated(specs: Iterable<JobSpec>, completed?: string): Generator<string> {
+    for (const { stages, shuffles } of specs) {
+      for (const { sink, reads } of stages) {
+        if (sink.kind !== 'shuffle') continue
+        const { key } = shuffles[sink.node]!
+        const isConcerned =
+          completed === undefined ||
+          key === completed ||
+          reads.some(node => shuffles[node]!.key === completed)
+        if (isConcerned && this.#isOutdated(key, reads, shuffles)) yield key
+      }
+    }
+  }
+
+  #isOutdated(shuffle: string, reads: Stage['reads'], shuffles: JobSpec['shuffles']): boolean {
+    const { outputs } = this.#state
+    const known = outputs.inputsOf(shuffle)
+    if (known === undefined) return false
+    const read = reads.map(node => shuffles[node]!)
+    if (read.some(({ key, maps, isRepeatable }) => isRepeatable || !outputs.complete(key, maps))) return false
+    const versions = read.map(({ key, maps }) => ({
+      shuffle: key,
+      version: outputs.locationsOf(key, maps).version,
+    }))
+    return areMixed(known, inputsOf(versions).inputs)
   }
 
   /** Restarts the stages that read the shuffle, transitively. */

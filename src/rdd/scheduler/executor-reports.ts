@@ -15,6 +15,8 @@ interface ReportParts {
   leaderLocal: LeaderLocalJobs
   isStale(jobId: string, id: TaskId): boolean
   restartReaders(shuffle: string): void
+  /** @param completed The only shuffle that has changed. */
+  dropOutdated(completed?: string): void
 }
 
 /**
@@ -38,9 +40,9 @@ export class ExecutorReports {
     const over = new Set<string>()
     for (const output of event.outputs) {
       if (output.shuffle !== undefined) {
-        const { shuffle, checksum, sizeBytes } = output
+        const { shuffle, checksum, sizeBytes, inputs } = output
         if (!this.#parts.isStale(output.jobId, output.id))
-          this.#addOutput(shuffle.key, shuffle.map, { peer: event.peer, checksum, sizeBytes })
+          this.#addOutput(shuffle.key, shuffle.map, { peer: event.peer, checksum, sizeBytes, inputs })
         continue
       }
       const job = jobs.get(output.jobId)
@@ -54,6 +56,7 @@ export class ExecutorReports {
       else if (job === undefined) orphans.addRunning(jobId, id, event.peer, nowMs)
       else this.#adopt(job, id, event.peer, nowMs)
     }
+    this.#parts.dropOutdated()
     for (const job of jobs.values()) {
       job.dropDone(outputs)
       this.#state.cancelAttempts(job, job.takeRedundant())
@@ -100,10 +103,13 @@ export class ExecutorReports {
     if (outcome.type !== 'returned') executor.progressMs = nowMs
     // A map output is worth keeping even when its job is over: it belongs to the session.
     if (outcome.type === 'map-output') {
-      const { shuffle, checksum, sizeBytes } = outcome
+      const { shuffle, checksum, sizeBytes, inputs } = outcome
       sessions.ensure(sessionOf(shuffle), peer, nowMs)
       if (this.#parts.isStale(jobId, id)) this.#onStaleOutput(shuffle, id.partition, peer)
-      else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes })
+      else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes, inputs })
+      // The job that computed it may be gone, while another one reads it.
+      const maps = jobs.get(jobId)?.spec.stages[id.stage]?.partitions.length ?? 0
+      if (this.#state.outputs.complete(shuffle, maps)) this.#parts.dropOutdated(shuffle)
     }
     const job = jobs.get(jobId)
     if (job === undefined) {

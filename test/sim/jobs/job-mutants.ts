@@ -4,6 +4,20 @@ import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import type { JobMutant } from './job-world.ts'
 
+/** Nobody looks at what the task of an output has read. That check would hide some other bugs. */
+export const IGNORES_INPUTS: JobMutant = {
+  acceptsAnyInputs: true,
+  rewriteEvent(event) {
+    if (event.type === 'inventory-received') return [{ ...event, outputs: event.outputs.map(withoutInputs) }]
+    if (event.type !== 'task-ended' || event.outcome.type !== 'map-output') return [event]
+    return [{ ...event, outcome: withoutInputs(event.outcome) }]
+  },
+}
+
+function withoutInputs<Output extends { inputs?: unknown }>({ inputs: _inputs, ...rest }: Output) {
+  return rest
+}
+
 /**
  * Seeded bugs, each breaking one rule, with the symptom that must expose it. `from` is the first seed to try for a rare
  * one.
@@ -27,6 +41,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
   },
   'reuses data computed from a map output that has since changed': {
     mutant: () => ({
+      ...IGNORES_INPUTS,
       scheduler: class extends Scheduler {
         protected override restartReaders(): void {}
       },
@@ -139,7 +154,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     from: 2_203,
   },
   'assumes that a lost cached partition still exists': {
-    mutant: () => ({ trustsWhatWasKept: true }),
+    mutant: () => ({ ...IGNORES_INPUTS, trustsWhatWasKept: true }),
     symptom: /is \d+, not \d+/,
   },
   'uses a cached partition computed from a map output that has since changed': {

@@ -22,6 +22,8 @@ export interface JobMutant {
   obeysAnybody?: boolean
   reportsToAnybody?: boolean
   acceptsTwice?: boolean
+  /** The requester accepts results whatever their tasks have read. */
+  acceptsAnyInputs?: boolean
   /** What went with an answer is taken for heard. */
   trustsAnswers?: boolean
   /** Recalled tasks are dropped silently. */

@@ -5,6 +5,7 @@ import type { JobRecord } from '../../../src/rdd/scheduler/jobs.machine.ts'
 import { runs } from '../../support/seeds.ts'
 import { check } from '../check.ts'
 import { Trace } from '../trace.ts'
+import { IGNORES_INPUTS } from './job-mutants.ts'
 import { randomPlan } from './job-plans.ts'
 import { JobWorld, type JobMutant } from './job-world.ts'
 
@@ -69,6 +70,6 @@ it.each([
   ['map stages', 100],
 ] as const)('catches a mutant leader that does not log the shuffle reads of %s', (readsUnlogged, from) => {
   expect(() => {
-    for (let seed = from; seed <= MUTANT_SEEDS; seed++) runSeed(seed, { readsUnlogged })
+    for (let seed = from; seed <= MUTANT_SEEDS; seed++) runSeed(seed, { ...IGNORES_INPUTS, readsUnlogged })
   }).toThrow(/different computations/)
 })

@@ -17,6 +17,7 @@ import {
 } from '../../../src/rdd/plan/task.ts'
 import { check } from '../check.ts'
 import type { End } from './job-network.ts'
+import { inputsOf } from '../../../src/rdd/plan/input-version.ts'
 import { bucketOf, valueOf, type ReadBucket } from './job-plans.ts'
 import type { JobWorld } from './job-world.ts'
 import type { SimLeader } from './sim-leader.ts'
@@ -48,8 +49,6 @@ export interface Place {
 interface Sealed extends SealedOutput {
   session: string
   value: number
-  /** Of a map output: the versions of the shuffles that its task read. */
-  inputs?: string
 }
 
 export interface Inventory {
@@ -157,12 +156,13 @@ export class SimPeer implements End {
       running: [...this.#running.values()]
         .filter(({ cancelled }) => !cancelled)
         .map(({ jobId, id }) => ({ jobId, id })),
-      outputs: Array.from(this.#store.values(), ({ jobId, id, shuffle, checksum, sizeBytes }) => ({
+      outputs: Array.from(this.#store.values(), ({ jobId, id, shuffle, checksum, sizeBytes, inputs }) => ({
         jobId,
         id,
         checksum,
         sizeBytes,
         ...(shuffle === undefined ? {} : { shuffle }),
+        ...(inputs && { inputs }),
       })),
       sessions: [
         ...new Set([
@@ -275,9 +275,8 @@ export class SimPeer implements End {
     return true
   }
 
-  fetchResult(jobId: string, partition: number): { value: number } | undefined {
-    const sealed = this.#store.get(resultKey(jobId, partition))
-    return sealed === undefined ? undefined : { value: sealed.value }
+  fetchResult(jobId: string, partition: number): Pick<Sealed, 'value' | 'inputs'> | undefined {
+    return this.#store.get(resultKey(jobId, partition))
   }
 
   acceptResult(jobId: string, partition: number): true {
@@ -369,22 +368,22 @@ export class SimPeer implements End {
     const metrics = { ...METRICS, durationMs: task.durationMs }
     const saves = sink.kind === 'result' && task.plan.action.kind === 'saveText'
     const value = saves ? this.#world.outputs.write(this.#world.time.nowMs, made) : made
-    const common = { jobId, id, checksum: made, sizeBytes, session, value }
+    const read = inputsOf(task.run.shuffles)
+    const common = { jobId, id, checksum: made, sizeBytes, session, value, ...read }
     if (task.kept.length > 0) this.#tellKept(task.kept)
     if (sink.kind === 'shuffle') {
       const shuffle = `${session}/${task.plan.nodes[sink.node]!.fingerprint}`
-      const inputs = task.run.shuffles.map(({ version }) => version).join()
       const earlier = this.#store.get(`m ${shuffle} ${id.partition}`)
-      const checksum = earlier?.inputs === inputs ? earlier.checksum : made
+      const isSame = earlier !== undefined && earlier.inputs?.contents === read.inputs?.contents
+      const checksum = isSame ? earlier.checksum : made
       this.#store.set(`m ${shuffle} ${id.partition}`, {
         ...common,
         checksum,
         value: checksum,
-        inputs,
         shuffle: { key: shuffle, map: id.partition },
       })
       this.#running.delete(`${jobId} ${attemptKey(id)}`)
-      this.#report(jobId, id, { type: 'map-output', shuffle, checksum, sizeBytes, metrics })
+      this.#report(jobId, id, { type: 'map-output', shuffle, checksum, sizeBytes, ...read, metrics })
       return
     }
     if (detached.has(jobId)) {
@@ -444,11 +443,14 @@ export class SimPeer implements End {
     const relay = this.#places.get(jobId)?.relay
     // It was forgotten meanwhile.
     if (relay === undefined) return failed()
+    const inputs = this.#store.get(resultKey(jobId, partition))?.inputs
     network.call(
       this,
       requester,
       () =>
-        requester.attached === relay ? requester.resultReady(jobId, partition, this, inline) : undefined,
+        requester.attached === relay
+          ? requester.resultReady(jobId, partition, this, inline, inputs)
+          : undefined,
       answered,
       failed,
       relay,

@@ -1,5 +1,6 @@
 import { below, pick, type ErrorCode, type Random, type WireError } from '../../../src/base/index.ts'
 import { SCHEDULER } from '../../../src/rdd/config.ts'
+import { areMixed, type InputVersion } from '../../../src/rdd/plan/input-version.ts'
 import type { Action, Plan } from '../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../src/rdd/plan/planner.ts'
 import type { TaskId } from '../../../src/rdd/plan/task.ts'
@@ -28,8 +29,8 @@ interface Job {
   fault: { kind: FaultKind; stage: number; partition: number } | undefined
   /** What a map output that is never the same came to, each time. */
   nonces: number[]
-  /** Elections before it began. */
-  term: number
+  /** What the tasks of the accepted results have read. */
+  inputs?: InputVersion | undefined
   error: WireError | undefined
 }
 
@@ -140,7 +141,6 @@ export class SimRequester implements End {
       state: 'open',
       fault,
       nonces: [],
-      term: this.#world.leader?.term ?? 0,
       error: undefined,
     }
     this.jobs.set(jobId, job)
@@ -204,6 +204,7 @@ export class SimRequester implements End {
     partition: number,
     executor: SimPeer,
     inline: number | undefined,
+    inputs: InputVersion | undefined,
   ): { taken: boolean } {
     const job = this.jobs.get(jobId)!
     const { random, time, mutant } = this.#world
@@ -212,7 +213,7 @@ export class SimRequester implements End {
     job.lost.delete(partition)
     // A queue that is full leaves even small ones where they are.
     if (inline !== undefined && random.next() < 0.9) {
-      this.#accept(job, partition, inline)
+      this.#accept(job, partition, inline, inputs)
       return { taken: true }
     }
     time.after(random.next() * CONSUMER_MS, () => this.#pull(job, partition, executor))
@@ -279,9 +280,9 @@ export class SimRequester implements End {
       this,
       executor,
       () => executor.fetchResult(job.jobId, partition),
-      ({ value }) => {
+      ({ value, inputs }) => {
         if (job.state !== 'open' || job.accepted.has(partition)) return
-        this.#accept(job, partition, value)
+        this.#accept(job, partition, value, inputs)
         this.#world.network.call(
           this,
           executor,
@@ -305,8 +306,13 @@ export class SimRequester implements End {
     )
   }
 
-  #accept(job: Job, partition: number, value: number): void {
+  #accept(job: Job, partition: number, value: number, inputs: InputVersion | undefined): void {
     check(!job.accepted.has(partition), `partition ${partition} of ${job.jobId} is accepted twice`)
+    if (areMixed(job.inputs, inputs) && this.#world.mutant.acceptsAnyInputs !== true) {
+      this.jobFailed(job.jobId, { code: 'TASK_NONDETERMINISTIC', message: 'mixed results', details: {} })
+      return
+    }
+    job.inputs ??= inputs
     const right = job.expected.get(partition)
     const came = this.#contentOf(job, value)
     check(
@@ -354,10 +360,10 @@ export class SimRequester implements End {
     )
   }
 
-  /** However often the map output changed: all results come from one and the same. What a leader has seen, the next one cannot know. */
+  /** However often the map output changed: all results come from one and the same. */
   #verifyWhim(job: Job): void {
-    const { jobId, plan, accepted, fault, nonces, term } = job
-    if (fault?.kind !== 'changes' || term !== this.#world.leader?.term) return
+    const { jobId, plan, accepted, fault, nonces } = job
+    if (fault?.kind !== 'changes') return
     const { sink } = planStages(plan)[fault.stage]!
     if (sink.kind !== 'shuffle') return
     const isOfOne = nonces.some(nonce => {

@@ -1,5 +1,5 @@
 import { ShoalError, type PeerId, type WireError } from '../../../base/index.ts'
-import type { EndedOutcome } from '../../../rdd/index.ts'
+import { inputsOf, type EndedOutcome } from '../../../rdd/index.ts'
 import type { AccumulatorSender } from './accumulator-sender.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
@@ -46,6 +46,7 @@ export class OutcomeHandler {
   ): Promise<EndedOutcome> {
     const { jobId } = task
     const { id } = task.input
+    const read = inputsOf(task.input.shuffles)
     if ('metrics' in outcome) this.#spilledBytes += outcome.metrics.spilledBytes
     switch (outcome.type) {
       case 'map-output':
@@ -60,8 +61,7 @@ export class OutcomeHandler {
           if (outcome.type === 'map-file') await this.#ports.store.discard(outputFileOf(task))
           throw error
         }
-        const inputs = task.input.shuffles.map(({ version }) => version).join()
-        const seal = { jobId, session: job.session, id, shuffle: output, inputs, offsets, checksum }
+        const seal = { jobId, session: job.session, id, shuffle: output, ...read, offsets, checksum }
         const stored = await (outcome.type === 'map-file'
           ? this.#ports.store.sealMapFile(seal, outcome)
           : this.#ports.store.sealMapOutput(seal, outcome.bytes))
@@ -70,6 +70,7 @@ export class OutcomeHandler {
           shuffle: output,
           checksum: stored.checksum,
           sizeBytes: stored.sizeBytes,
+          ...read,
           metrics,
         }
       }
@@ -81,7 +82,13 @@ export class OutcomeHandler {
         const sizeBytes = outcome.bytes.byteLength
         const accepted =
           job.save?.kept !== undefined ||
-          (await this.#ports.results.send(job, jobId, id, { ...outcome, sizeBytes }, job.computing > 0))
+          (await this.#ports.results.send(
+            job,
+            jobId,
+            id,
+            { ...outcome, ...read, sizeBytes },
+            job.computing > 0,
+          ))
         return { type: 'result', checksum, sizeBytes, rows, accepted, metrics }
       }
       case 'result-file': {
@@ -93,6 +100,7 @@ export class OutcomeHandler {
           bytes: undefined,
           rows,
           ...sealed,
+          ...read,
           ...(updateBytes === undefined ? {} : { updateBytes }),
         }
         const accepted = await this.#ports.results.send(job, jobId, id, made, job.computing > 0)

@@ -1,5 +1,5 @@
 import { ShoalError, toWire, type Logger, type PeerId, Backoff, slowdown } from '../../../base/index.ts'
-import { JOBS, type Requester, type TaskId } from '../../../rdd/index.ts'
+import { JOBS, type InputVersion, type Requester, type TaskId } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import { inChunks } from '../shuffle/chunks.ts'
@@ -19,6 +19,7 @@ interface TaskResult {
   checksum: number
   rows: number
   updateBytes?: number
+  inputs?: InputVersion
 }
 
 interface OfferRetry {
@@ -133,7 +134,7 @@ export class ResultSender {
     owner: ResultOwner,
     jobId: string,
     id: TaskId,
-    { sizeBytes, checksum, rows, updateBytes }: TaskResult,
+    { sizeBytes, checksum, rows, updateBytes, inputs }: TaskResult,
     inline: Uint8Array | undefined,
     more: boolean,
   ): Promise<boolean | undefined> {
@@ -143,6 +144,7 @@ export class ResultSender {
       rows,
       sizeBytes,
       ...(updateBytes === undefined ? {} : { updateBytes }),
+      ...(inputs && { inputs }),
       ...(inline === undefined ? {} : { inline }),
     }
     return await this.#offers.offer(owner, jobId, offer, more)

@@ -1,7 +1,7 @@
 import { appendFile, mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { TaskId } from '../../../rdd/index.ts'
+import type { InputVersion, TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
@@ -15,7 +15,7 @@ interface Sealed extends StoredOutput {
   session: string
   id: TaskId
   shuffle: { key: string; map: number } | undefined
-  inputs: string | undefined
+  inputs: InputVersion | undefined
 }
 
 type SealFields = Pick<Sealed, 'jobId' | 'session' | 'id' | 'checksum'> &
@@ -35,6 +35,7 @@ export interface SealedDescription {
   shuffle?: { key: string; map: number }
   checksum: number
   sizeBytes: number
+  inputs?: InputVersion
 }
 
 interface MapOutputSeal {
@@ -43,8 +44,7 @@ interface MapOutputSeal {
   id: TaskId
   /** `<session>/<fingerprint of the shuffle node>`. */
   shuffle: string
-  /** Names the versions of the shuffles that its task read. */
-  inputs: string
+  inputs?: InputVersion
   offsets: readonly number[]
   checksum: number
 }
@@ -143,7 +143,8 @@ export class OutputStore {
     { jobId, id, inputs, checksum }: MapOutputSeal,
   ): Promise<Sealed | undefined> {
     const earlier = this.#sealed.entries.get(key)
-    if (earlier?.inputs !== inputs || earlier.checksum === checksum) return undefined
+    if (earlier === undefined || earlier.checksum === checksum) return undefined
+    if (earlier.inputs?.contents !== inputs?.contents) return undefined
     if (!(await isIntact(earlier)) || this.#sealed.entries.get(key) !== earlier) return undefined
     return Object.assign(earlier, { jobId, id })
   }
@@ -271,12 +272,13 @@ export class OutputStore {
   }
 
   list(): SealedDescription[] {
-    return [...this.#sealed.entries.values()].map(({ jobId, id, shuffle, checksum, sizeBytes }) => ({
+    return [...this.#sealed.entries.values()].map(({ jobId, id, shuffle, checksum, sizeBytes, inputs }) => ({
       jobId,
       id,
       checksum,
       sizeBytes,
       ...(shuffle === undefined ? {} : { shuffle }),
+      ...(inputs && { inputs }),
     }))
   }
 

@@ -102,16 +102,16 @@ async function receiveResult(
   sealed: SealedResult,
   spool: ResultSpool | undefined,
 ): Promise<PartialResult> {
-  const { partition, sizeBytes, updateBytes } = sealed
+  const { partition, sizeBytes, updateBytes, inputs } = sealed
   if (spool === undefined) {
     const bytes = await collect(body, sizeBytes)
     verify(sealed, { sizeBytes: bytes.byteLength, checksum: crc32(bytes) })
-    return partialOf(partition, { bytes, updateBytes })
+    return partialOf(partition, { bytes, updateBytes, inputs })
   }
   verify(sealed, await spool.fill(body, sizeBytes))
   const end = sizeBytes - (updateBytes ?? 0)
   const bytes = await collect(spool.read(end, sizeBytes), sizeBytes - end)
-  return { ...partialOf(partition, { bytes, updateBytes }), spooled: spool.read(0, end) }
+  return { ...partialOf(partition, { bytes, updateBytes, inputs }), spooled: spool.read(0, end) }
 }
 
 function verify(sealed: SealedResult, got: Pick<SealedResult, 'sizeBytes' | 'checksum'>): void {

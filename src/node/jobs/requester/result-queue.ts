@@ -1,4 +1,4 @@
-import { JOBS, partialOf, type PartialResult } from '../../../rdd/client.ts'
+import { JOBS, partialOf, type InputVersion, type PartialResult } from '../../../rdd/client.ts'
 
 /** A result that is stored at its executor, and has yet to be fetched. */
 export interface SealedResult {
@@ -8,6 +8,7 @@ export interface SealedResult {
   sizeBytes: number
   /** The length of the accumulator updates at the end of the result. */
   updateBytes?: number
+  inputs?: InputVersion
 }
 
 interface Offer {
@@ -16,6 +17,7 @@ interface Offer {
   checksum: number
   sizeBytes: number
   updateBytes?: number | undefined
+  inputs?: InputVersion
   inline?: Uint8Array | undefined
 }
 
@@ -47,16 +49,23 @@ export class ResultQueue {
   offer(offer: Offer): boolean {
     const { partition } = offer.id
     if (this.#accepted.has(partition) || !this.#wanted.has(partition)) return true
-    const { inline, updateBytes } = offer
+    const { inline, updateBytes, inputs } = offer
     this.#lost.delete(partition)
     if (inline !== undefined && this.#waitingBytes + inline.byteLength <= JOBS.waitingResultBytes) {
       this.#waitingBytes += inline.byteLength
       this.#accepted.add(partition)
-      this.#ready.set(partition, partialOf(partition, { bytes: inline, updateBytes }))
+      this.#ready.set(partition, partialOf(partition, { bytes: inline, updateBytes, inputs }))
     } else {
       const { executor, checksum, sizeBytes } = offer
       const updates = updateBytes === undefined ? {} : { updateBytes }
-      this.#ready.set(partition, { partition, executor, checksum, sizeBytes, ...updates })
+      this.#ready.set(partition, {
+        partition,
+        executor,
+        checksum,
+        sizeBytes,
+        ...updates,
+        ...(inputs && { inputs }),
+      })
     }
     this.#wake?.()
     return this.#accepted.has(partition)

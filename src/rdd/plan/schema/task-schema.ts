@@ -9,6 +9,9 @@ import { stepProfile } from './step-profile.ts'
 /** Identifies a task attempt. Each leader numbers attempts from 0, so its term is part of the id. */
 export const taskId = z.object({ stage: count, partition: count, attempt: count, term: count })
 
+/** Hashes of the names of the shuffles that a task has read, and of their versions. Peers of 0.8.0 send none. */
+export const inputVersion = z.object({ shuffles: count, contents: count })
+
 export const wireError: z.ZodType<WireError> = z.object({
   code: z.custom<ErrorCode>(value => typeof value === 'string'),
   message: z.string(),
@@ -127,6 +130,7 @@ export const endedOutcome = z.discriminatedUnion('type', [
     shuffle: z.string(),
     checksum: count,
     sizeBytes: count,
+    inputs: inputVersion.exactOptional(),
     metrics,
   }),
   z.object({

@@ -1,10 +1,12 @@
 import { invariant } from '../../../base/errors.ts'
+import { areMixed, type InputVersion } from '../../plan/input-version.ts'
 import type { ShuffleLocations } from '../../plan/task.ts'
 
 export interface MapOutput {
   peer: string
   checksum: number
   sizeBytes: number
+  inputs?: InputVersion | undefined
 }
 
 interface Shuffle {
@@ -13,6 +15,8 @@ interface Shuffle {
   sizeBytes: number
   /** The last checksum of each map output. It survives a loss, to detect a recomputation that differs. */
   previous: Map<number, number>
+  /** What the tasks of all `outputs` have read. */
+  inputs?: InputVersion
   /** Memoizes `locationsOf` until an output changes, since readers are launched in many batches. */
   locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
   /** The distinct peers of `outputs`, memoized likewise. */
@@ -35,10 +39,11 @@ export class MapOutputTracker {
 
   /**
    * The first complete attempt wins: an output on another peer is ignored while that one exists. Returns true if the
-   * checksum differs from an earlier version, whose readers are then inconsistent.
+   * checksum differs from an earlier version, whose readers are then inconsistent. Outputs that were computed from
+   * other inputs count as lost: no leader may have seen those inputs change.
    */
   add(shuffle: string, map: number, output: MapOutput): boolean {
-    const { peer, checksum, sizeBytes } = output
+    const { peer, checksum, sizeBytes, inputs } = output
     let known = this.#shuffles.get(shuffle)
     if (known === undefined) {
       this.#shuffles.set(
@@ -48,12 +53,18 @@ export class MapOutputTracker {
     }
     const existing = known.outputs.get(map)
     if (existing !== undefined && existing.peer !== peer) return false
+    if (areMixed(known.inputs, inputs)) for (const other of known.outputs.keys()) this.#lose(known, other)
+    if (inputs !== undefined) known.inputs = inputs
+    known.sizeBytes += sizeBytes - (known.outputs.get(map)?.sizeBytes ?? 0)
     known.outputs.set(map, output)
-    known.sizeBytes += sizeBytes - (existing?.sizeBytes ?? 0)
     known.locations = known.holderCount = undefined
     const previous = known.previous.get(map)
     known.previous.set(map, checksum)
     return previous !== undefined && previous !== checksum
+  }
+
+  inputsOf(shuffle: string): InputVersion | undefined {
+    return this.#shuffles.get(shuffle)?.inputs
   }
 
   has(shuffle: string, map: number): boolean {
@@ -138,8 +149,9 @@ export class MapOutputTracker {
   }
 
   assertInvariants(executors: ReadonlySet<string>): void {
-    for (const [shuffle, { outputs }] of this.#shuffles) {
+    for (const [shuffle, { outputs, inputs }] of this.#shuffles) {
       for (const [map, output] of outputs) {
+        invariant(!areMixed(inputs, output.inputs), `map output ${map} of ${shuffle} has other inputs`)
         invariant(
           executors.has(output.peer),
           `map output ${map} of ${shuffle} is at the absent peer ${output.peer}`,

@@ -72,7 +72,7 @@ const id = (partition: number) => ({ stage: 0, partition, attempt: 0, term: 1 })
 async function sealMap(store: OutputStore, map: number, length: number, session = 's'): Promise<void> {
   const bytes = bytesOf(map, length)
   const offsets = [0, Math.floor(length / 3), Math.floor(length / 3), length]
-  const output = { jobId: `${session}/1`, session, id: id(map), shuffle: `${session}/f`, inputs: '', offsets }
+  const output = { jobId: `${session}/1`, session, id: id(map), shuffle: `${session}/f`, offsets }
   await store.sealMapOutput({ ...output, checksum: crc32(bytes) }, bytes)
 }
 
@@ -213,7 +213,7 @@ test('a map output file is served in pieces, and deleted with its session', asyn
   await writeFile(file, bytes)
   const offsets = [0, 10, bytes.length]
   const output = { jobId: 's/1', session: 's', id: id(4), shuffle: 's/f', offsets, checksum: crc32(bytes) }
-  await store.sealMapFile({ ...output, inputs: '' }, { file, sizeBytes: bytes.length })
+  await store.sealMapFile(output, { file, sizeBytes: bytes.length })
   expect(store.list()).toMatchObject([{ sizeBytes: 3_000_000, shuffle: { key: 's/f', map: 4 } }])
   const found = store.buckets({ shuffle: 's/f', reduce: 1, maps: [4] }, () => new Error('lost'))
   const part = { path: file, start: 10, end: bytes.length }
@@ -256,27 +256,32 @@ test.each(['memory', 'a file'])(
   'a second attempt that wrote different bytes to %s replaces only a stale or corrupt output',
   async place => {
     const store = await opened(0)
-    const seal = async (attempt: number, inputs: string) => {
+    const seal = async (attempt: number, contents: number) => {
       const bytes = bytesOf(attempt, 10 + attempt)
       const names = { jobId: 's/1', session: 's', id: { ...id(0), attempt }, shuffle: 's/f' }
-      const output = { ...names, inputs, offsets: [0, bytes.length], checksum: crc32(bytes) }
+      const output = {
+        ...names,
+        inputs: { shuffles: 7, contents },
+        offsets: [0, bytes.length],
+        checksum: crc32(bytes),
+      }
       if (place === 'memory') return await store.sealMapOutput(output, bytes)
       const file = join(directory, `attempt-${attempt}`)
       await writeFile(file, bytes)
       return await store.sealMapFile(output, { file, sizeBytes: bytes.length })
     }
-    await seal(0, 'v1')
+    await seal(0, 1)
 
-    expect(await seal(1, 'v1')).toMatchObject({ checksum: crc32(bytesOf(0, 10)), sizeBytes: 10 })
+    expect(await seal(1, 1)).toMatchObject({ checksum: crc32(bytesOf(0, 10)), sizeBytes: 10 })
     expect(await bucketOf(store, 's/f', 0, 0)).toEqual(bytesOf(0, 10))
-    expect(store.list()).toMatchObject([{ id: { attempt: 1 } }])
+    expect(store.list()).toMatchObject([{ id: { attempt: 1 }, inputs: { contents: 1 } }])
     expect(await readdir(directory)).toHaveLength(1)
 
-    await seal(2, 'v2')
+    await seal(2, 2)
     expect(await bucketOf(store, 's/f', 0, 0)).toEqual(bytesOf(2, 12))
 
     await writeFile(join(directory, (await readdir(directory))[0]!), 'damaged')
-    await seal(3, 'v2')
+    await seal(3, 2)
     expect(await bucketOf(store, 's/f', 0, 0)).toEqual(bytesOf(3, 13))
   },
 )

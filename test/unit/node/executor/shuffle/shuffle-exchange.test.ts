@@ -56,7 +56,6 @@ async function exchange(transport: MemoryTransport, bucket?: Uint8Array): Promis
       session: 's',
       id,
       shuffle: SHUFFLE,
-      inputs: '',
       offsets: [0, bucket.length],
       checksum: crc32(bucket),
     }
@@ -181,7 +180,7 @@ test('a range of map outputs is read in order, and needs no holder of the others
     for (const [map, bytes] of buckets.entries()) {
       if (peers[map] !== peer) continue
       const id = { stage: 0, partition: map, attempt: 0, term: 1 }
-      const output = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, inputs: '' }
+      const output = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE }
       await store.sealMapOutput(
         { ...output, offsets: [0, bytes.length], checksum: crc32(bytes) },
         bytes.slice(),
@@ -218,7 +217,6 @@ test('empty buckets are omitted from a reply, except for the last one', async ()
       session: 's',
       id,
       shuffle: SHUFFLE,
-      inputs: '',
       offsets: [0, bytes.length],
       checksum: crc32(bytes),
     }
@@ -256,7 +254,7 @@ async function spread(
       for (const { length } of buckets[map]!) offsets.push(offsets.at(-1)! + length)
       const bytes = new Uint8Array(Buffer.concat(buckets[map]!))
       const id = { stage: 0, partition: map, attempt: 0, term: 1 }
-      const names = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, inputs: '' }
+      const names = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE }
       await store.sealMapOutput({ ...names, offsets, checksum: crc32(bytes) }, bytes)
     }
     exchanges.push(new ShuffleExchange(transport, store, () => isFar))
