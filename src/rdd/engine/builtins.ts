@@ -144,7 +144,10 @@ export function builtinModel(name: string): BuiltinFactory | undefined {
  * @param name Recompiled builtins with the same name share their code.
  */
 export function resolveFunction(ref: FunctionRef, deserialize: (ref: ClosureRef) => Fn, name: string): Fn {
-  if (ref.kind === 'closure') return deserialize(ref)
+  if (ref.kind === 'closure') {
+    if (ref.changedVariable !== undefined) throw changedSincePersisted(ref.changedVariable)
+    return deserialize(ref)
+  }
   // A view would keep the whole encoded plan in memory as long as the function lives.
   const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? new Uint8Array(arg) : arg))
   const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, deserialize, name)), ...args]
@@ -163,4 +166,13 @@ function recompiled(factory: BuiltinFactory, name: string): BuiltinFactory {
 
 function call(factory: BuiltinFactory, parts: readonly unknown[]): Fn {
   return (factory as (...parts: readonly unknown[]) => Fn)(...parts)
+}
+
+function changedSincePersisted(variable: string): ShoalError {
+  return new ShoalError(
+    'TASK_NONDETERMINISTIC',
+    {},
+    `a partition of a persisted RDD is not in the cache, and ${variable} has changed since the others were computed: ` +
+      `unpersist() the RDD to compute all with the new value, or checkpoint() it before the change`,
+  )
 }

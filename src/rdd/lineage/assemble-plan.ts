@@ -99,7 +99,7 @@ export function assemblePlan(
     action: numbered,
     ...(classes.length > 0 && { classes: [...classes] }),
     ...(needed.length > 0 && { packages: needed }),
-    ...(modules.length > 0 && { modules: programModules(modules) }),
+    ...(modules.length > 0 && { modules: programModules(modules, closures) }),
     ...sharedBy(users, withValues),
   }
   dependsOn(plan, untried)
@@ -191,6 +191,7 @@ class PlanClosures {
   /** By id. */
   readonly distinct: FrozenClosure[] = []
   readonly used = new Set<FrozenClosure>()
+  readonly refs = new Map<ClosureRef, FrozenClosure>()
   readonly #ids = new Map<string, number>()
   readonly #keys = new Map<symbol, Map<number, number>>()
   #keyCount = 0
@@ -222,7 +223,10 @@ class PlanClosures {
       for (const [node, capture, key] of shares?.variables ?? [])
         links.variables.push([node, capture, this.#key(group, key)])
     }
-    return { kind: 'closure', id, ...(links.objects.length + links.variables.length > 0 && { links }) }
+    const isLinked = links.objects.length + links.variables.length > 0
+    const ref: ClosureRef = { kind: 'closure', id, ...(isLinked && { links }) }
+    this.refs.set(ref, closure)
+    return ref
   }
 
   #key(group: symbol, key: number): number {
@@ -231,13 +235,19 @@ class PlanClosures {
   }
 }
 
-function programModules(groups: readonly GroupModules[]): NonNullable<Plan['modules']> {
+/** A job has one value of each variable, the latest. So this also marks the functions that were captured with another. */
+function programModules(
+  groups: readonly GroupModules[],
+  { refs }: PlanClosures,
+): NonNullable<Plan['modules']> {
   const { workers, changed } = mergeModules(groups.toSorted((a, b) => a.serial - b.serial))
-  for (const { name } of changed)
-    groups[0]!.warn(
-      `${name} has changed since a persisted RDD was computed, and a value from its module reads it: ` +
-        'lost partitions would be recomputed with the new value; use checkpoint()',
-    )
+  for (const { name, url, closure: latest } of changed) {
+    for (const [ref, { modules, state }] of refs) {
+      const own = modules?.workers.copies.find(copy => copy.name === name && copy.url === url)
+      if (own !== undefined && state.includes(own) && Buffer.compare(own.closure, latest) !== 0)
+        ref.changedVariable = name
+    }
+  }
   return { files: [...new Set(groups.flatMap(({ files }) => files))].sort(), bytes: encodeModules(workers) }
 }
 

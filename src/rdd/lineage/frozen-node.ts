@@ -42,7 +42,6 @@ export interface Snapshot {
 export interface GroupModules extends JobModules {
   /** Greater for a later action. */
   serial: number
-  warn(text: string): void
 }
 
 export interface ClosureModules {
@@ -66,6 +65,8 @@ export class FrozenClosure implements ClosureRef {
   pureNodes: readonly number[] = []
   /** What workers run first for the functions of its group. */
   readonly modules: GroupModules | undefined
+  /** See `ClosureModules`. */
+  readonly state: readonly unknown[]
 
   constructor(
     bytes: Uint8Array,
@@ -77,6 +78,7 @@ export class FrozenClosure implements ClosureRef {
     this.bytes = bytes
     this.hash = sha256(state.length === 0 ? bytes : pack([bytes, state]))
     this.modules = modules
+    this.state = state
     this.group = group
     this.packages = packages
     this.handles = handles

@@ -82,7 +82,7 @@ export class PlanFunctions {
     const job = captureJob(functions, capture, classes.packages)
     const warn = warnOnce(this.#environment)
     for (const warning of [...job.warnings, ...broadcastClassWarnings(job, capture)]) warn(warning)
-    return { closures: job.closures, modules: job.modules && { ...job.modules, serial: ++serials, warn } }
+    return { closures: job.closures, modules: job.modules && { ...job.modules, serial: ++serials } }
   }
 
   /** The closure of a function that was passed to `captureAll`. */

@@ -174,7 +174,7 @@ test.each([
   )
 })
 
-test('a persisted RDD warns when a variable of its module has changed', async () => {
+test('a persisted RDD is read, but not recomputed, after a variable of its module has changed', async () => {
   const { f, set } = await project.program<Exports>(
     'persisted.mjs',
     `let factor = 1
@@ -183,13 +183,23 @@ test('a persisted RDD warns when a variable of its module has changed', async ()
   )
   const warnings: string[] = []
   await using mesh = createLocal({ onWarning: text => warnings.push(text) })
-  const cached = mesh.range(2).map(f).cache()
-  await cached.map(f).count()
-  await cached.map(f).count()
+  const [whole, partial, unrelated] = [f, f, (n: number) => n].map((fn, start) =>
+    mesh
+      .range(start + 1, start + 3, 1, 2)
+      .map(fn)
+      .cache(),
+  )
+  await whole!.map(f).count()
+  for (const rdd of [partial!, unrelated!]) await rdd.map(f).first()
+  set(10)
+  expect(await whole!.map(f).collect()).toEqual([10, 20])
+  expect(await unrelated!.map(f).collect()).toEqual([30, 40])
+  await expect(partial!.map(f).collect()).rejects.toMatchObject({
+    code: 'TASK_NONDETERMINISTIC',
+    message: expect.stringMatching(/factor has changed.*unpersist/),
+  })
+  expect(await partial!.unpersist().map(f).collect()).toEqual([200, 300])
   expect(warnings).toEqual([])
-  set(2)
-  await cached.map(f).count()
-  expect(warnings).toEqual([expect.stringMatching(/^factor has changed since a persisted RDD was computed/)])
 })
 
 test('a shuffle is reused until a variable of its module changes', async () => {

@@ -21,6 +21,8 @@ export const closureRef = z.object({
   id: count,
   /** State shared with other functions, by plan-wide keys. Absent if there is none, and in plans of version 1. */
   links: links.exactOptional(),
+  /** A variable of a module that has changed since the function was captured. Running it again would give other rows. */
+  changedVariable: z.string().exactOptional(),
 })
 
 /** Bounds names and ids in the job table, which every peer stores. */
