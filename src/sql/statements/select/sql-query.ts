@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { ShoalError } from '../../../base/errors.ts'
 import { encodeRows } from '../../../rows/index.ts'
 import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { TableFiles, VectorFiles } from '../../delta/write/table-layout.ts'
@@ -344,14 +345,16 @@ export class SqlQuery implements ComputedSource {
     isSingle: boolean,
     action: ActionContext,
   ): Promise<Lineage> {
+    if (this.#storedRows !== undefined && (await this.#needsStoring(action)))
+      throw new ShoalError(
+        'TASK_NONDETERMINISTIC',
+        {},
+        'this table is not deterministic, and would run again to be saved, with other rows than it keeps: ' +
+          'cast its fixed arrays to lists, and its UNION values and other types that Parquet lacks to text',
+      )
     const { last, scan } = await this.#plan(action)
     if (saved.format === 'delta' && saved.keepsValues && scan && readsTableGroups(scan, last, saved.columns))
       return this.#written(last, saved, { mayCopyGroups: true })
-    if (this.#storedRows !== undefined)
-      this.#spec.environment.onWarning(
-        'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
-          'cast its fixed arrays, UNION values and other types that Parquet lacks',
-      )
     if (saved.format === 'json')
       for (const text of mixedJsonWarnings(last.columns, this.#origins))
         this.#spec.environment.onWarning(text)

@@ -117,14 +117,25 @@ test.each(['checkpoint', 'localCheckpoint'])('queries read the rows of a %s', as
   expect(await mesh.sql('from t', { tables: { t: table } }).collect()).toEqual(await table.collect())
 })
 
-test('a cached table keeps rows of types that Parquet lacks, and warns when it is saved', async () => {
-  const warnings = []
-  const mesh = createLocal({ onWarning: text => warnings.push(text) })
+test('a cached table keeps random rows of types that Parquet lacks, and is saved only after a cast', async () => {
+  await using mesh = createLocal()
   mesh.runner.cacheBytesMax.memory = 0
   const table = mesh.sql('select [random(), 1]::double[2] as point').cache()
   expect(await table.collect()).toEqual(await table.collect())
+  const cast = mesh.sql('select [random(), 1]::double[2]::double[] as point').cache()
+  await cast.saveAsJsonLines('/points')
+  await expect(table.saveAsJsonLines('/points', { mode: 'overwrite' })).rejects.toMatchObject({
+    code: 'TASK_NONDETERMINISTIC',
+    message: expect.stringContaining('cast'),
+  })
+  expect(await mesh.jsonLines('/points').collect()).toEqual(await cast.collect())
+})
+
+test('a deterministic checkpoint of such types is saved', async () => {
+  await using mesh = createLocal()
+  const table = await mesh.sql('select [2, 1]::double[2] as point').checkpoint()
   await table.saveAsJsonLines('/points')
-  expect(warnings).toEqual([expect.stringMatching(/not deterministic.*cast/)])
+  expect(await mesh.jsonLines('/points').collect()).toEqual([{ point: [2, 1] }])
 })
 
 test('a stored result is deleted once it is unregistered and its last reader is garbage-collected', async () => {
