@@ -150,11 +150,11 @@ test('CSV with a title line and a footer is read in many partitions, and a row o
     partitionBytes: 64 * KIB,
   })
   await expect(mesh.csv(path, { header: true }).count()).rejects.toThrow('skipFooter: 1')
-  await expect(mesh.read.csv(path).count()).rejects.toThrow('skipFooter: 1')
   const read = mesh.csv(path, { header: true, types: true, skipFooter: 1 })
   expect(await read.getNumPartitions()).toBeGreaterThan(1)
   expect(await read.collect()).toEqual(rows)
   expect(warnings).toEqual([])
+  await expect(mesh.read.csv(path).count()).rejects.toThrow('skipFooter: 1')
 })
 
 test('a folder within a Delta table is refused, and a single file is read, in the mesh and on this machine', async () => {

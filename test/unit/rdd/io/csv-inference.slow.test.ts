@@ -188,7 +188,7 @@ test.each([
 test('the only name of a saved header may have any delimiter', async () => {
   await using mesh = createLocal()
   for (const [at, name] of ['a,b', 'a;b', 'a|b', 'a\tb'].entries()) {
-    const rows = [{ [name]: name }]
+    const rows = [{ [name]: 'x' }]
     for (const [path, saved] of Object.entries({
       rdd: mesh.parallelize(rows, 1),
       df: mesh.parallelize(rows, 1).toDF(),

@@ -90,7 +90,11 @@ export function inferStructure(text: string, given: GivenStructure): CsvStructur
   const divided = (delimiter: string, quote = given.quote ?? '"'): Division =>
     divide(body, { delimiter, quote, escape: given.escape || quote }, given)
   const candidates = given.names?.length === 1 ? [] : DELIMITERS.filter(each => body.includes(each))
-  const best = fixed === undefined ? likeliest(candidates.map(each => divided(each))) : divided(fixed)
+  // A query saves a name such as (a || b) without quotes.
+  const isLikely = ({ rows, syntax }: Division): boolean =>
+    !given.isSaved || syntax.delimiter === ',' || fittingShare(rows) > 0.5
+  const best =
+    fixed === undefined ? likeliest(candidates.map(each => divided(each)).filter(isLikely)) : divided(fixed)
   const plain = best ?? singleColumn(divided)
   const mayHaveApostrophes = given.quote === undefined && !given.isSaved && !body.includes('"')
   const division = mayHaveApostrophes && isInApostrophes(plain) ? divided(plain.syntax.delimiter, "'") : plain
