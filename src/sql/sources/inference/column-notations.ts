@@ -22,7 +22,6 @@ import {
 import type { Database } from '../../duckdb/database.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { ReaderOptions } from '../files/reader-options.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn } from './inferred-column.ts'
 import { formatOption } from './text-hints.ts'
@@ -34,12 +33,15 @@ import { nameOf } from './type-mismatch.ts'
 export type Notations = Map<InferredColumn, Notation>
 type Values = ReadonlyMap<InferredColumn, readonly string[]>
 
+/** The part of `ReaderOptions` that names notations. */
+export interface NamedNotations {
+  formats: { date?: string; timestamp?: string }
+  marks: InferredColumn['marks']
+  passed: ReadonlyMap<string, string>
+}
+
 /** What the options of a reader say about its notations. */
-export function givenIn({
-  passed,
-  marks,
-  formats,
-}: Pick<ReaderOptions, 'passed' | 'marks' | 'formats'>): Evidence {
+export function givenIn({ passed, marks, formats }: NamedNotations): Evidence {
   const named = marks ?? (passed.has('decimal_separator') ? { decimal: '.' } : {})
   return givenEvidence(named, formats.date ?? formats.timestamp)
 }

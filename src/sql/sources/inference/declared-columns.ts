@@ -4,7 +4,7 @@ import type { Database } from '../../duckdb/database.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
-import { applyNotation, declarationError, type Notations } from './column-notations.ts'
+import { applyNotation, declarationError, type NamedNotations, type Notations } from './column-notations.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } from './inferred-column.ts'
 import { nestedColumns, type Leaf } from './nested-types.ts'
@@ -13,13 +13,10 @@ import { LOST_OFFSET } from './type-mismatch.ts'
 import { CHANGED, isTiny, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
 
 /** The part of `ReaderOptions` that bears on declared columns. */
-interface NotationOptions {
-  formats: { date?: string; timestamp?: string }
-  marks: TypedCheck['marks']
+interface NotationOptions extends NamedNotations {
   declared: { option: string } | undefined
   sampleRows: number
   dropsMalformed: boolean
-  passed: ReadonlyMap<string, string>
 }
 
 /** The class of values that inference would give the same type. Values that cannot be read have the class OTHER. */

@@ -1,6 +1,7 @@
 import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
+import { refuseAmbiguousTexts } from '../../meanings/ambiguous-texts.ts'
 import { averageDatesAsTimestamps } from '../../meanings/averaged-dates.ts'
 import { sumBignumsAsLists } from '../../meanings/bignum-sums.ts'
 import { CommonNumbers } from '../../meanings/common-numbers.ts'
@@ -52,6 +53,7 @@ export const BEFORE_BINDING: readonly BindingPass[] = [
   pinClocks,
   useTwinsInTry,
   // These ask DuckDB for types, so all else must bind by now.
+  refuseAmbiguousTexts,
   convertLists,
   averageDatesAsTimestamps,
   ({ tree, binder }) => respellDescribedTypes(tree, binder),
