@@ -53,7 +53,9 @@ export function meanOf(sum: string, count: string): string {
   const digits = `CASE WHEN ${isDecimal} THEN replace(${sum}::VARCHAR, '.', '')::HUGEINT ELSE ${sum}::HUGEINT END`
   const type = `CASE WHEN ${isDecimal} THEN typeof(${sum}) ELSE 'HUGEINT' END`
   const state = `to_aggregate_state(struct_pack(count := ${count}::UBIGINT, value := ${digits}), 'avg', [${type}])`
-  return `CASE WHEN ${isDecimal} OR typeof(${sum}) = 'HUGEINT' THEN finalize(${state}) ELSE ${sum}::DOUBLE / ${count} END`
+  // The state would take a NULL for 0.
+  const isExact = `(${isDecimal} OR typeof(${sum}) = 'HUGEINT') AND ${sum} IS NOT NULL`
+  return `CASE WHEN ${isExact} THEN finalize(${state}) ELSE ${sum}::DOUBLE / ${count} END`
 }
 
 /** Undefined if the aggregate cannot be decomposed. */
