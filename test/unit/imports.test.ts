@@ -197,7 +197,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/rdd/io/formats': [
     {
-      csv: 'csv-files csv-options csv-reader csv-text',
+      csv: 'csv-files csv-notation csv-options csv-reader csv-records csv-shape csv-structure csv-text csv-total',
       parquet:
         'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/* vector-encoding',
     },
@@ -328,7 +328,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       catalog: 'catalog listing named-tables views',
       files: '*',
       inference:
-        'common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',
+        'column-notations common-columns declared-columns inference-warnings inferred-column long-fractions nested-types type-families type-mismatch value-checks verify-types',
     },
   ],
   'src/sql/statements': [
