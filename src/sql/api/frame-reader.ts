@@ -206,7 +206,7 @@ export class FrameReader {
   ): DataFrame<Row> {
     const { schema, types, header, filename } = options
     const from = readerCall(format, path, options)
-    if (schema !== undefined && header === false) warnOfOrder(schema, this.#context)
+    if (schema !== undefined && header === false) checkOrder(schema)
     return this.#read(
       `read.${format}`,
       format,
@@ -311,14 +311,14 @@ function declaredColumns(types: [column: string, type: string][], options: RowOp
 }
 
 /** An object lists keys such as 2024 first, wherever they were written. */
-function warnOfOrder(schema: Schema, { environment }: FrameContext): void {
+function checkOrder(schema: Schema): void {
   const names = Object.keys(schema)
   const numbers = names.filter(name => /^(?:0|[1-9]\d*)$/.test(name))
   const arePositions = numbers.every((name, position) => name === String(position))
   if (arePositions || names.length === 1) return
-  environment.onWarning(
+  throw sqlInvalid(
     `read.csv(): with header: false, schema names the columns in order, but JavaScript moves the key "${numbers[0]}" ` +
-      `to the front of an object, so it names the first column: use a name such as "_${numbers[0]}", and rename() the column`,
+      `to the front of an object, so it would name the first column: use a name such as "_${numbers[0]}", and rename() the column`,
   )
 }
 

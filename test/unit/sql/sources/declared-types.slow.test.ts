@@ -59,13 +59,6 @@ test.each([
 test.each([
   ['k,v\na,2024-01-22T10:00:00+02:00\n', as('TIMESTAMP_NTZ'), TIME, 'offset is lost', as('TIMESTAMPTZ')],
   ['{"V":1}', as('INTEGER'), null, 'such as "V"', { schema: { V: 'INTEGER' } }],
-  [
-    '7,10\n',
-    { header: false, schema: { v: 'INT', 2024: 'INT' } },
-    10,
-    '"_2024"',
-    { schema: { v: 'INT', _2024: 'INT' } },
-  ],
 ])('%j with %j gives a warning whose remedy works', async (text, how, value, warning, remedy) => {
   expect(await read(text, how)).toEqual({ values: [value], warnings: [expect.stringContaining(warning)] })
   expect((await read(text, { ...how, ...remedy })).warnings).toEqual([])
@@ -74,6 +67,13 @@ test.each([
 test.each([
   ['v;p\n1.200;a\n', as('DOUBLE'), `decimal: '.'`, { decimal: '.' }, 1.2],
   ['v;p\n1.200;a\n', as('INT'), `decimal: ','`, { decimal: ',' }, 1200],
+  [
+    '7,10\n',
+    { header: false, schema: { v: 'INT', 2024: 'INT' } },
+    '"_2024"',
+    { schema: { v: 'INT', _2024: 'INT' } },
+    7,
+  ],
   ['k,v\na,1.9\n', as('INTEGER'), 'DOUBLE keeps fractions', as('DOUBLE'), 1.9],
   ['{"v":[{"n":1.9}]}', as('STRUCT(n INT)[]'), '"v[].n"', as('STRUCT(n DOUBLE)[]'), [{ n: 1.9 }]],
   ['{"v":"22/01/24"}', as('DATE'), 'read.json(path, { dateFormat', { dateFormat: '%d/%m/%y' }, DAY],
