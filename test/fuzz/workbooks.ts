@@ -1,3 +1,4 @@
+import { badContent } from '../../src/base/content/bad-content.ts'
 import { below, pick, type Random } from '../../src/base/random.ts'
 import { Archive } from '../../src/sql/sources/workbook/archive.ts'
 import { ColumnValues } from '../../src/sql/sources/workbook/column-types.ts'
@@ -72,12 +73,14 @@ export const workbooks: FuzzTarget = {
   name: 'workbooks',
   async play(random) {
     const [path, bytes, warn] = ['/t.xlsx', Buffer.from(mutated(random)), (): void => {}]
+    const report = { warn, refusal: (reason: string) => badContent(path, reason) }
     const flag = (): boolean | undefined => pick(random, [undefined, true, false])
     const options: WorkbookOptions = {
       sheet: undefined,
       range: undefined,
       hasHeader: flag(),
       stopsAtEmpty: flag(),
+      footerRows: pick(random, [undefined, 0, 2]),
       fillsMerged: flag(),
       isAllText: flag() ?? false,
       ignoresErrors: flag() ?? false,
@@ -86,11 +89,11 @@ export const workbooks: FuzzTarget = {
       const workbook = await openWorkbook(await Archive.open(path, bytes, {}))
       for (const sheet of workbook.sheets) {
         const grid = await readGrid(workbook, sheet, undefined)
-        const { columns = [], rows = [] } = sheetTable({ path, grid, options, warn }) ?? {}
+        const { columns = [], rows = [] } = sheetTable({ path, grid, options, ...report }) ?? {}
         for (const { name, column } of columns) {
           const values = new ColumnValues(name, options)
           for (const cell of rows.flatMap(row => grid.get(row, column) ?? []))
-            values.add(cell, path, () => 'A1', warn)
+            values.add(cell, path, () => 'A1', report)
           values.type()
         }
       }

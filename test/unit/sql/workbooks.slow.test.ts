@@ -149,22 +149,7 @@ describe('values', () => {
       /beyond BIGINT/,
       'all_varchar',
     ],
-    ['errors', [1, raw('e', '<f>1/0</f><v>#DIV/0!</v>')], ['1', null], /#DIV\/0!.*A3/, 'ignore_errors'],
-    [
-      'formulas without results',
-      [1, raw('n', '<f>A2</f><v/>')],
-      ['1', null],
-      /stored result.*A3/,
-      'ignore_errors',
-    ],
     ['a negative duration', [formatted(-1.25, '[h]:mm')], ['-30:00:00'], /negative/, 'all_varchar'],
-    [
-      'ids that the writer has rounded',
-      [number('1.234567890123457e+18')],
-      ['1.234567890123457e+18'],
-      /last digits/,
-      'ignore_errors',
-    ],
     ['the nonexistent 29 February 1900', [formatted(60, 14)], ['60'], /not dates/, 'ignore_errors'],
   ])(
     '%s: a warning names the file, the column and the option that silences it',
@@ -181,6 +166,30 @@ describe('values', () => {
     },
   )
 
+  test.each<[string, TestCell, string | null, RegExp]>([
+    ['an error', raw('e', '<f>1/0</f><v>#DIV/0!</v>'), null, /#DIV\/0!/],
+    ['a formula without a result', raw('n', '<f>A2</f><v/>'), null, /without a stored result/],
+    [
+      'an id that the writer has rounded',
+      number('1.234567890123457e+18'),
+      '1.234567890123457e+18',
+      /last digits/,
+    ],
+  ])('%s fails the read, unless ignore_errors accepts it', async (_, cell, value, cause) => {
+    const file = column(0.5, cell)
+    await expect(read(file)).rejects.toThrow(
+      new RegExp(`^/t/a.xlsx.*'Sheet1', column "v".*${cause.source}.*A3.*ignore_errors = true`),
+    )
+    expect(await read(file, 'ignore_errors = true')).toMatchObject({
+      rows: [
+        ['0.5', '1'],
+        [value, '1'],
+      ],
+      warnings: [],
+    })
+    expect((await read(file, `range = 'B:B'`)).rows).toEqual([['1'], ['1']])
+  })
+
   test('all_varchar gives errors and dates as text', async () => {
     expect(await read(column(raw('e', '<v>#N/A</v>'), formatted(45_351, 14)), 'all_varchar = true')).toEqual({
       columns: 'v VARCHAR, n VARCHAR',
@@ -192,10 +201,11 @@ describe('values', () => {
     })
   })
 
-  test('a formula result of 0 gets a warning if the workbook asks for recalculation on load', async () => {
+  test('a formula result of 0 is refused if the workbook asks for recalculation on load', async () => {
     const rows = [['v'], [raw('n', '<f>1+1</f><v>0</v>')]]
     const file = workbook([{ rows }], { settings: '<calcPr fullCalcOnLoad="1"/>' })
-    expect((await read(file)).warnings).toEqual(warning(/column "v".*placeholder.*recalculate/))
+    await expect(read(file)).rejects.toThrow(/column "v".*placeholder.*recalculate/)
+    expect((await read(file, 'ignore_errors = true')).rows).toEqual([['0']])
   })
 
   test.each(['openpyxl', 'xlsxwriter', 'libreoffice'])(
@@ -250,39 +260,62 @@ describe('the table in a sheet', () => {
     expect(await read(sheet(['a', 'b']))).toEqual({ columns: 'a VARCHAR, b VARCHAR', rows: [], warnings: [] })
   })
 
-  test('titles are skipped, with a warning that gives the range', async () => {
+  test('titles are skipped', async () => {
     const file = workbook([{ rows: [['Towns'], [formatted(45_351, 14)], [], ...TOWNS], merges: ['A1:B1'] }])
-    expect(await read(file)).toEqual({ ...CLEAN, warnings: warning(/row 4 is read as the header.*'A4:B'/) })
+    expect(await read(file)).toEqual(CLEAN)
     expect(await read(file, `range = 'A4:B'`)).toEqual(CLEAN)
     expect((await read(file, `range = 'b4:c5'`)).rows).toEqual([['1', null]])
   })
 
-  test('empty rows are skipped with a warning, unless stop_at_empty ends the table or makes them NULL', async () => {
-    const file = sheet([], ...TOWNS, [null, ''], ['Total', 3], [null])
-    const total = ['Total', '3']
-    expect(await read(file)).toMatchObject({
-      rows: [...CLEAN.rows, total],
-      warnings: warning(/row 5 is empty.*stop_at_empty = true/),
-    })
-    expect(await read(file, 'stop_at_empty = true')).toEqual(CLEAN)
+  test('empty rows and columns are skipped, unless stop_at_empty ends the table or makes the rows NULL', async () => {
+    const file = sheet([], ['town', null, 'n'], [], ['Köln', null, 1], [null, ''], ['Oslo', null, 2], [null])
+    const [first, second] = CLEAN.rows
+    expect(await read(file)).toEqual(CLEAN)
+    expect(await read(file, 'stop_at_empty = true')).toEqual({ ...CLEAN, rows: [first] })
     expect(await read(file, 'stop_at_empty = false')).toEqual({
       ...CLEAN,
-      rows: [...CLEAN.rows, [null, null], total],
+      rows: [first, [null, null], second],
     })
   })
 
-  test('a last row whose label or formula suggests a total gets a warning', async () => {
-    const sum = (range: string) => raw('n', `<f>SUM(${range})</f><v>3</v>`)
-    for (const total of [
-      ['Total', 3],
-      ['Summe', sum('B2:B3')],
-    ]) {
-      expect((await read(sheet(...TOWNS, total))).warnings).toEqual(
-        warning(/row 4 looks like a total.*'A1:B3'/),
-      )
-      expect(await read(sheet(...TOWNS, total), `range = 'A1:B3'`)).toEqual(CLEAN)
-    }
-    expect((await read(sheet(...TOWNS, ['Rome', sum('C4:D4')]))).warnings).toEqual([])
+  const sum = (range: string, value = 3) => raw('n', `<f>SUM(${range})</f><v>${value}</v>`)
+
+  test.each<[string, TestCell[][], number]>([
+    ['a label', [['Total', 3]], 1],
+    ['a formula', [[null, sum('B2:B3')]], 1],
+    ['an empty row above and a note below', [[], ['Summe', 3], [], ['Source: census']], 2],
+  ])('a total with %s is refused until skip_footer decides', async (_, footer, count) => {
+    const file = sheet(...TOWNS, ...footer)
+    await expect(read(file)).rejects.toThrow(new RegExp(`has the sums.*skip_footer = ${count} ends`))
+    await expect(read(file, `range = 'A1:B'`)).rejects.toThrow(`skip_footer = ${count} ends`)
+    expect(await read(file, `skip_footer = ${count}`)).toEqual(CLEAN)
+    expect(await read(file, `range = 'A1:B3'`)).toEqual(CLEAN)
+    expect((await read(file, 'skip_footer = 0')).rows).toHaveLength(2 + count)
+  })
+
+  test.each<[string, TestCell[][]]>([
+    ['a firm called Total', [['Total', 7]]],
+    ['a number that happens to be the sum', [['Rome', 3]]],
+    ['the sum of a row', [['Rome', sum('C4:D4')]]],
+    [
+      'a running total',
+      [
+        ['Rome', sum('C2:C4')],
+        ['Bern', sum('C2:C5', 6)],
+      ],
+    ],
+  ])('%s is data', async (_, rows) => {
+    const found = await read(sheet(...TOWNS, ...rows))
+    expect([found.rows.length, found.warnings]).toEqual([2 + rows.length, []])
+  })
+
+  test('a lone text below an empty row is kept, with a warning that it may be a note', async () => {
+    const file = sheet(...TOWNS, [], ['Rome'])
+    expect(await read(file)).toMatchObject({
+      rows: [...CLEAN.rows, ['Rome', null]],
+      warnings: warning(/row 5 may be a note.*skip_footer = 1/),
+    })
+    expect(await read(file, 'skip_footer = 1')).toEqual(CLEAN)
   })
 
   test('a first sheet without data gets a warning that lists all sheets', async () => {
@@ -409,6 +442,7 @@ describe('invalid input', () => {
   test.each([
     [`sheets = 'a'`, /no option sheets; it has sheet, range, header/],
     [`range = 'B2:A1'`, /range names cells/],
+    [`skip_footer = -1`, /skip_footer is a number of rows/],
     [`header = 'maybe'`, /header is true or false/],
   ])('the invalid option %s is rejected', async (option, message) => {
     await expect(read(zip(parts), option)).rejects.toThrow(message)

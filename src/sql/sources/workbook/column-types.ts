@@ -1,6 +1,6 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Cell, ValueKind } from './cells.ts'
-import type { Warn } from './sheet-table.ts'
+import type { SheetReport } from './sheet-table.ts'
 import type { WorkbookOptions } from './workbook-options.ts'
 
 /** A column has the first type that holds all of its kinds of values exactly. */
@@ -41,36 +41,38 @@ export class ColumnValues {
     this.#options = options
   }
 
-  /** Records a cell. @returns its value as text */
-  add({ kind, text, caveat }: Cell, path: string, place: () => string, warn: Warn): string | null {
+  /** Records a cell. @returns its value as text @throws BAD_CONTENT if the workbook lacks the value */
+  add({ kind, text, caveat }: Cell, path: string, place: () => string, report: SheetReport): string | null {
     const { isAllText, ignoresErrors } = this.#options
-    const report = (what: string, remedy: string): void => {
+    const finding = (what: string): string => `column "${this.#name}" has ${what} (first in ${place()})`
+    const refuse = (what: string, remedy: string, readAs: string): void => {
       if (!ignoresErrors)
-        warn(
-          `${caveat ?? kind} ${folded(this.#name)}`,
-          `column "${this.#name}" has ${what} (first in ${place()}); ${remedy}, or accept that with ignore_errors = true`,
+        throw report.refusal(
+          `${finding(what)}; ${remedy}, or read them as ${readAs} with ignore_errors = true`,
         )
     }
     const recompute = 'recalculate and save the workbook in a spreadsheet program'
     if (kind === 'uncomputed') {
-      report('formulas without a stored result, which are read as NULL', recompute)
+      refuse('formulas without a stored result', recompute, 'NULL')
       return null
     }
     if (kind === 'error') {
       if (isAllText) return text
-      report(`errors such as ${text}, which are read as NULL`, 'read them as text with all_varchar = true')
+      refuse(`errors such as ${text}`, 'keep their text with all_varchar = true', 'NULL')
       return null
     }
-    if (caveat === 'placeholder') report('formulas whose stored result 0 may be a placeholder', recompute)
+    if (caveat === 'placeholder') refuse('formulas with the placeholder 0 for a result', recompute, '0')
     if (caveat === 'rounded')
-      report(
+      refuse(
         `numbers such as ${text} that the workbook has stored without their last digits`,
         'store ids as text',
+        'they are',
       )
-    if (caveat === 'no date')
-      report(
-        `numbers such as ${text} that have a date format but are not dates, and stay numbers`,
-        'correct them',
+    if (caveat === 'no date' && !ignoresErrors)
+      report.warn(
+        `no date ${folded(this.#name)}`,
+        `${finding(`numbers such as ${text} that have a date format but are not dates, and stay numbers`)}; ` +
+          'correct them, or accept that with ignore_errors = true',
       )
     if (!this.#kinds.has(kind)) this.#kinds.set(kind, { path, place: place() })
     return text

@@ -12,7 +12,7 @@ import { Archive } from './archive.ts'
 import { lettersOf, rangeOf } from './areas.ts'
 import { ColumnValues } from './column-types.ts'
 import { readGrid, type Grid } from './sheet-grid.ts'
-import { sheetTable, type SheetTable, type Warn } from './sheet-table.ts'
+import { sheetTable, type SheetReport, type SheetTable } from './sheet-table.ts'
 import type { WorkbookOptions } from './workbook-options.ts'
 import { openWorkbook, type SheetEntry, type Workbook } from './workbook.ts'
 
@@ -89,8 +89,12 @@ export class Conversion {
     const options = this.#options
     const { path } = workbook.archive
     const sheet = chosenSheet(workbook, options.sheet)
-    const warn: Warn = (topic, message) => {
+    const warn: SheetReport['warn'] = (topic, message) => {
       if (!this.#warnings.has(topic)) this.#warnings.set(topic, `${path}, sheet '${sheet.name}': ${message}`)
+    }
+    const report = {
+      warn,
+      refusal: (reason: string) => badContent(path, `in the sheet '${sheet.name}', ${reason}`),
     }
     const first = workbook.sheets[0]!
     if (options.sheet === undefined && sheet !== first)
@@ -99,12 +103,12 @@ export class Conversion {
         `it is read because the first sheet, '${first.name}', is hidden; choose with sheet = '…'`,
       )
     const grid = await readGrid(workbook, sheet, options.range)
-    const table = sheetTable({ path, grid, options, warn })
+    const table = sheetTable({ path, grid, options, ...report })
     const choice = `sheet = '…' chooses among ${sheetList(workbook)}`
     if (options.sheet === undefined && workbook.sheets.length > 1 && (table?.rows.length ?? 0) === 0)
       warn('empty', `it has no rows of data; ${choice}`)
     if (table !== undefined) {
-      const rowsFile = await this.#writeRows(path, grid, table, warn)
+      const rowsFile = await this.#writeRows(path, grid, table, report)
       return { path, names: table.columns.map(({ name }) => name), rowsFile }
     }
     const lack = `has no values${options.range === undefined ? '' : ` in ${rangeOf(options.range)}`}`
@@ -112,7 +116,7 @@ export class Conversion {
     return undefined
   }
 
-  async #writeRows(path: string, grid: Grid, table: SheetTable, warn: Warn): Promise<string> {
+  async #writeRows(path: string, grid: Grid, table: SheetTable, report: SheetReport): Promise<string> {
     const { database, signal } = this.#context
     const columns = table.columns.map(({ name, column }) => {
       const values = this.#columns.get(folded(name)) ?? new ColumnValues(name, this.#options)
@@ -124,7 +128,7 @@ export class Conversion {
     for (const row of table.rows) {
       const texts = columns.map(({ column, values, letters }) => {
         const cell = grid.get(row, column)
-        return cell === undefined ? null : values.add(cell, path, () => letters + row, warn)
+        return cell === undefined ? null : values.add(cell, path, () => letters + row, report)
       })
       lines += `${JSON.stringify(texts)}\n`
       if (lines.length < WRITTEN_AT_ONCE_CHARS) continue

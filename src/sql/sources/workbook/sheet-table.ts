@@ -1,9 +1,10 @@
-import { TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { damaged } from './archive.ts'
 import { cellsIn, lettersOf, overlap, rangeOf, WHOLE_SHEET, type Area } from './areas.ts'
+import type { Cell } from './cells.ts'
 import { isHeader, TITLE_ROWS_MAX, titleRows, type HeadRow } from './header-row.ts'
 import type { Grid } from './sheet-grid.ts'
+import { totalRow } from './total-row.ts'
 import type { WorkbookOptions } from './workbook-options.ts'
 
 /** Where the table is in a sheet. */
@@ -12,20 +13,23 @@ export interface SheetTable {
   rows: number[]
 }
 
-/** Only the first warning of each topic is reported. */
-export type Warn = (topic: string, message: string) => void
+/** Reports on one sheet. */
+export interface SheetReport {
+  /** Only the first warning of each topic is reported. */
+  warn: (topic: string, message: string) => void
+  refusal: (reason: string) => Error
+}
 
-interface Reading {
+interface Reading extends SheetReport {
   path: string
   grid: Grid
   options: WorkbookOptions
-  warn: Warn
 }
 
 /** The number of rows used to find the header. */
 const HEAD_ROWS = TITLE_ROWS_MAX + 30
 
-/** Undefined for a sheet without values. */
+/** Undefined for a sheet without values. @throws BAD_CONTENT */
 export function sheetTable(reading: Reading): SheetTable | undefined {
   const { grid, options, warn } = reading
   const { area } = grid
@@ -52,17 +56,9 @@ export function sheetTable(reading: Reading): SheetTable | undefined {
     name: (isNamed && grid.get(top, column)?.text.replaceAll('\0', '').trim()) || lettersOf(column),
   }))
   const columns = withUniqueNames(named).map(({ name }, index) => ({ name, column: used[index]! }))
-  if (titles > 0)
-    warn(
-      'titles',
-      `row ${top} is read as the header, and the rows above it are skipped as a title; confirm or change that with range = '${lettersOf(used[0]!)}${top}:${lettersOf(used.at(-1)!)}'`,
-    )
+  if (options.footerRows === undefined && (range ?? WHOLE_SHEET).bottom === WHOLE_SHEET.bottom)
+    checkFooter(reading, rows, used)
   const last = rows.at(-1) ?? top
-  if (range === undefined && rows.length > 1 && isTotal(grid, last, used))
-    warn(
-      'total',
-      `row ${last} looks like a total, and is read as data; leave it out with range = '${lettersOf(used[0]!)}${top}:${lettersOf(used.at(-1)!)}${last - 1}', or name a range that includes it`,
-    )
   const merge = merged.find(each => each.top <= last)
   if (merge !== undefined && options.fillsMerged === undefined) {
     const name = columns.find(({ column }) => column >= merge.left)?.name ?? lettersOf(merge.left)
@@ -82,7 +78,7 @@ function columnsOf(grid: Grid, area: Area, range: Area | undefined): number[] {
   return sequence(range.left, range.right)
 }
 
-function inferHeader(rows: readonly HeadRow[], warn: Warn): boolean {
+function inferHeader(rows: readonly HeadRow[], warn: SheetReport['warn']): boolean {
   const verdict = isHeader(rows)
   const isNamed = verdict === 'yes' || verdict === 'likely'
   if (verdict === 'likely' || verdict === 'unlikely')
@@ -109,28 +105,38 @@ function fillMerged({ path, grid, options }: Reading, table: Area): Area[] {
   return merged
 }
 
-/** An empty row may end the table, as before a total, or may only divide it. */
-function dataRows(filled: number[], { options, warn }: Reading): number[] {
-  const gap = filled.findIndex((row, index) => index > 0 && row > filled[index - 1]! + 1)
-  if (gap < 0) return filled
-  const { stopsAtEmpty, range } = options
-  if (stopsAtEmpty === true) return filled.slice(0, gap)
-  if (stopsAtEmpty === false || range !== undefined) return sequence(filled[0]!, filled.at(-1)!)
-  warn(
-    'gap',
-    `row ${filled[gap - 1]! + 1} is empty and is skipped, and the rows below it are read as data; stop_at_empty = true ends the table there, and stop_at_empty = false reads empty rows as NULL`,
-  )
-  return filled
+/** Empty rows are skipped, unless an option says otherwise. */
+function dataRows(filled: number[], { options }: Reading): number[] {
+  const { stopsAtEmpty, range, footerRows = 0 } = options
+  const gap = filled.findIndex((_, index) => followsGap(filled, index))
+  const table = stopsAtEmpty === true && gap >= 0 ? filled.slice(0, gap) : filled
+  const rows = table.slice(0, Math.max(0, table.length - footerRows))
+  const keepsEmpty = stopsAtEmpty === false || range !== undefined
+  return keepsEmpty && rows.length > 0 ? sequence(rows[0]!, rows.at(-1)!) : rows
 }
 
-/** A total below an empty row is covered by the warning about that row. */
-function isTotal(grid: Grid, row: number, columns: readonly number[]): boolean {
-  const marks = (at: number): boolean[] =>
-    columns
-      .flatMap(column => grid.get(at, column) ?? [])
-      .map(({ text, isSum }) => isSum === true || TOTAL_LABEL.test(text))
-  const above = marks(row - 1)
-  return above.length > 0 && !above.includes(true) && marks(row).includes(true)
+function followsGap(rows: readonly number[], index: number): boolean {
+  return index > 0 && rows[index]! > rows[index - 1]! + 1
+}
+
+/** Refuses a total. Single texts below an empty row may be notes or incomplete records, so they get a warning. */
+function checkFooter(
+  { grid, warn, refusal }: Reading,
+  all: readonly number[],
+  columns: readonly number[],
+): void {
+  const remedy = (row: number): string => {
+    const count = all.filter(each => each >= row && cellsOf(each).length > 0).length
+    return `skip_footer = ${count} ends the table above it, and skip_footer = 0 reads it as data`
+  }
+  const cellsOf = (row: number): Cell[] => columns.flatMap(column => grid.get(row, column) ?? [])
+  const total = totalRow(grid, all, columns)
+  if (total !== undefined)
+    throw refusal(`row ${total} has the sums of the rows above, which would count twice; ${remedy(total)}`)
+  const isRecord = (row: number): boolean => cellsOf(row).some(({ kind }, at) => at > 0 || kind !== 'text')
+  const end = all.findLastIndex(isRecord) + 1
+  if (columns.length > 1 && end < all.length && followsGap(all, end))
+    warn('notes', `row ${all[end]} may be a note below the table; ${remedy(all[end]!)}`)
 }
 
 function sequence(first: number, last: number): number[] {

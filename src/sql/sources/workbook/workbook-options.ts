@@ -9,6 +9,8 @@ export interface WorkbookOptions {
   range: Area | undefined
   hasHeader: boolean | undefined
   stopsAtEmpty: boolean | undefined
+  /** How many rows to leave out at the end, apart from empty ones. */
+  footerRows: number | undefined
   fillsMerged: boolean | undefined
   isAllText: boolean
   ignoresErrors: boolean
@@ -20,6 +22,7 @@ const OWN = [
   'header',
   'all_varchar',
   'stop_at_empty',
+  'skip_footer',
   'ignore_errors',
   'empty_as_varchar',
   'fill_merged',
@@ -46,11 +49,15 @@ export async function workbookOptions(
     throw sqlInvalid(
       `range names cells from top left to bottom right, as in 'A3:F100' or 'A3:F', not '${named}'`,
     )
+  const footer = values.get('skip_footer')
+  if (footer !== undefined && !/^\d+$/.test(footer))
+    throw sqlInvalid(`skip_footer is a number of rows, not ${footer}`)
   return {
     sheet: values.get('sheet'),
     range,
     hasHeader: flag('header'),
     stopsAtEmpty: flag('stop_at_empty'),
+    footerRows: footer === undefined ? undefined : Number(footer),
     fillsMerged: flag('fill_merged'),
     isAllText: flag('all_varchar') ?? false,
     ignoresErrors: flag('ignore_errors') ?? false,
