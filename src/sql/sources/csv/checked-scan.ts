@@ -224,9 +224,11 @@ export class CheckedScan {
     if (all.length === 0) return []
     const items = all.map(({ check, verdict }) => {
       const leaves = leavesAt(check.path, identifier(check.column))
-      const isWanted = `${leafVerdict(check, '__v', parsed(check, '__v'))} = ${wanted}`
+      // A widened value is not text, and needs no parsing.
+      const valueOf = (raw: string): string => (check.kind === 'widened' ? raw : parsed(check, raw))
+      const isWanted = `${leafVerdict(check, '__v', valueOf('__v'))} = ${wanted}`
       const leaf = `${check.kind === 'widened' ? leaves : `list_filter(${leaves}, lambda __v: ${isWanted})`}[1]`
-      const found = `[${PATH}, ${leaf}::VARCHAR, (${parsed(check, leaf)} IS NOT NULL)::VARCHAR]`
+      const found = `[${PATH}, ${leaf}::VARCHAR, (${valueOf(leaf)} IS NOT NULL)::VARCHAR]`
       return `any_value(CASE WHEN ${verdict} = ${wanted} THEN ${found} END)`
     })
     const [row = []] = await database.rows<(string[] | null)[]>(

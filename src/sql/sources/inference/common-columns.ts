@@ -136,7 +136,9 @@ function isExact(from: DataType, to: DataType): boolean {
   const mayRound = containsKind(to, 'float', 'decimal', 'timestamp', 'timestamptz')
   if (containsKind(to, 'text', 'json', 'blob') && !mayRound) return true
   if (from.kind === 'integer') return to.kind === 'integer' || (isSameType(to, DOUBLE) && from.bits <= 32)
-  return isSameType(to, DOUBLE) ? from.kind === 'float' : from.kind === 'date'
+  // Nanoseconds end in the year 2262.
+  const isNarrow = to.kind === 'timestamp' && to.unit === 'ns'
+  return isSameType(to, DOUBLE) ? from.kind === 'float' : from.kind === 'date' && !isNarrow
 }
 
 /** Warns of columns of typed files that are numbers in one file and text in another, or the like. */
