@@ -1,6 +1,7 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import {
+  containsKind,
   containsType,
   INTEGER,
   isDateOrTimestamp,
@@ -12,7 +13,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { printCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
-import { unknownKey } from './json-keys.ts'
+import { unknownKey, withAllKeys } from './json-keys.ts'
 import { DuckError, ignoreDuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
@@ -38,6 +39,13 @@ import { dropMalformedLines } from '../files/malformed-records.ts'
 const SAMPLED_FILES = 32
 /** Deeper values get the type JSON, because the checks of a deeper type take DuckDB minutes to bind. */
 const TYPED_DEPTH = 64
+
+interface Detected {
+  columns: TypedColumn[]
+  common: string[]
+  /** Detection has ignored errors, and so perhaps some keys. */
+  isLenient?: boolean
+}
 
 type Form = 'empty' | 'lines' | 'document'
 
@@ -76,7 +84,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
       await withSampleErrors('json', options.syntax, files[sampled[at]!]!.path, path, detect([path], context))
     throw error
   })
-  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, context)
+  const found = isNamed ? detected.columns : await withExactKeys(detected, paths, context)
   const { common } = detected
   const sample = {
     path: files[filled[0]!]!.path,
@@ -87,8 +95,8 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   const isSure = isNamed || sample.isComplete
   const verify = isNamed ? jsonSchema : jsonColumns
   const { columns, readFor, checks, warnings } = isUnchecked
-    ? uncheckedColumns(detected.columns, context)
-    : await verify(detected.columns, sample, context)
+    ? uncheckedColumns(found, context)
+    : await verify(found, sample, context)
   const readingsOf = (wanted: TypedCheck[], texts: readonly FileValue[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
@@ -116,7 +124,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
   })
   return {
     columns,
-    warnings: [...warnings, ...(await outsideSchemaWarnings(detected.columns, paths, context))],
+    warnings: [...warnings, ...(await outsideSchemaWarnings(found, paths, context))],
     ...withText([]),
     ...longRecordSizes(samples, 'json', columns),
     inference: { names: isNamed ? [] : columns.map(({ name }) => name), formats: options.formats, withText },
@@ -139,10 +147,7 @@ export async function jsonTable(context: InspectionContext): Promise<InspectionR
  * Infers the columns and reader options. DuckDB does not report the date format that it detected, so tasks can parse
  * only ISO 8601. Dates stay text if that would change their values.
  */
-async function detect(
-  paths: string[],
-  { database, options, files }: InspectionContext,
-): Promise<{ columns: TypedColumn[]; common: string[] }> {
+async function detect(paths: string[], { database, options, files }: InspectionContext): Promise<Detected> {
   const { passed, declared, filename, syntax } = options
   const commonTo = (columns: readonly TypedColumn[]): string[] => [
     ...passedOn(options, ['columns', 'auto_detect', 'records']),
@@ -154,8 +159,9 @@ async function detect(
     checkColumnCount(files[0]!.path, columns.length, 'declare only those to read')
     return { columns, common: commonTo(columns) }
   }
+  let { isLenient } = options
   const detecting = [
-    ...passedOn(options),
+    ...passedOn(options, isLenient ? [] : ['ignore_errors']),
     ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
     ...(passed.has('maximum_depth') ? [] : [`maximum_depth = ${TYPED_DEPTH}`]),
   ]
@@ -163,7 +169,17 @@ async function detect(
   const digest = (given: string[]): string =>
     `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
   for (;;) {
-    const described = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    const described = await database
+      .describe(`FROM ${reader('json', paths, detecting)}`)
+      .catch((error: unknown) => {
+        if (isLenient || !(error instanceof DuckError) || !error.reason.startsWith('Duplicate name'))
+          throw error
+      })
+    if (described === undefined) {
+      isLenient = true
+      detecting.push('ignore_errors = true')
+      continue
+    }
     const columns = passed.has('columns') ? described : described.map(asUndecided)
     checkColumnCount(
       files[0]!.path,
@@ -173,14 +189,14 @@ async function detect(
     const common = commonTo(columns)
     const next = unset.shift()
     if (next === undefined || !columns.some(({ type }) => containsType(type, isDateOrTimestamp)))
-      return { columns, common }
+      return { columns, common, isLenient }
     const rowsAs = (named: TypedColumn[]): string => reader('json', paths, [...common, columnsOption(named)])
     // The digests cost more than all the rest of planning.
     const isUsual = ![...DATE_OPTIONS, ...TIMESTAMP_OPTIONS].some(name => passed.has(name))
     if (isUsual && (await hasPlainDates(columns, rowsAs, database).catch(() => false)))
-      return { columns, common }
+      return { columns, common, isLenient }
     const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns)])}`
-    if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
+    if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common, isLenient }
     detecting.push(`${next} = 'iso'`)
   }
 }
@@ -204,18 +220,29 @@ function recordsOf(paths: string[], { options: { passed } }: InspectionContext):
   return `read_json_objects(${[literalList(paths), 'hive_partitioning = false', ...given].join(', ')})`
 }
 
-/** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
-async function checkNames(
-  columns: TypedColumn[],
+/**
+ * DuckDB renames a column whose key is empty or differs from another only in case, so that tasks would find NULL. In
+ * nested objects it drops such a key.
+ * @throws BAD_CONTENT for a column
+ */
+async function withExactKeys(
+  { columns: detected, isLenient }: Detected,
   paths: string[],
-  { database, files, options: { syntax } }: InspectionContext,
-): Promise<void> {
-  if (!columns.some(({ name }) => /^C\d+$|_\d+$/.test(name))) return
-  const renamed = await unknownKey(database, paths, columns)
-  if (renamed === undefined) return
+  context: InspectionContext,
+): Promise<TypedColumn[]> {
+  const {
+    database,
+    files,
+    options: { syntax },
+  } = context
+  const isSuspect = ({ name, type }: TypedColumn): boolean =>
+    /^C\d+$|_\d+$/.test(name) || (isLenient === true && containsKind(type, 'struct'))
+  if (!haveKeys(detected) || !detected.some(isSuspect)) return detected
+  const { columns, lost } = await withAllKeys(database, recordsOf(paths, context), detected)
+  if (lost === undefined) return columns
   throw badContent(
     files[0]!.path,
-    `its key "${renamed}" is empty or differs from another only in case; ${syntax.call('json', { schema: {} })} names the keys to read`,
+    `its key "${lost}" is empty or differs from another only in case; ${syntax.call('json', { schema: {} })} names the keys to read`,
   )
 }
 
