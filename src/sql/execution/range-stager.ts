@@ -17,7 +17,7 @@ import { sizeOfGroups, sizeOfText } from '../sources/files/staged-size.ts'
 import { inLineBatches } from '../sources/json/line-batches.ts'
 import { mayMoveRows, parquetJoiner } from '../sources/parquet/joined-parquet.ts'
 import { hasOversizedGroup } from '../sources/parquet/oversized-groups.ts'
-import { projectionOf, type Projection } from '../sources/parquet/projection.ts'
+import { checkedProjection, type Projection } from '../sources/parquet/projection.ts'
 import { hasUnsupportedChunk } from '../duckdb/parquet/unsupported-chunks.ts'
 
 /** Stages the ranges of stored files that a task reads, each once for all references to its table and all attempts. */
@@ -127,7 +127,7 @@ export class RangeStager {
 }
 
 async function projected(file: Unstaged, scan: Scan, wanted: readonly TypedColumn[]): Promise<Projection> {
-  return projectionOf(file.file, await footerOf(file), scan, wanted)
+  return await checkedProjection(file, await footerOf(file), scan, wanted)
 }
 
 /** Equal for ranges whose staged files are interchangeable. */

@@ -4,7 +4,7 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { movedGroup } from '../../../rdd/io/formats/parquet/footer/moved-group.ts'
 import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
-import { projectionOf } from './projection.ts'
+import { checkedProjection } from './projection.ts'
 import { hasUnsupportedChunk } from '../../duckdb/parquet/unsupported-chunks.ts'
 
 /** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */
@@ -27,14 +27,18 @@ export function parquetJoiner(
   const hasStructs = wanted.some(({ type }) => containsKind(type, 'struct'))
   const mayJoin = mayMoveRows(reading)
   return {
-    async partOf({ file, range }, stored) {
+    async partOf(original, stored) {
+      const { file, range } = original
       const content = Buffer.from(stored.buffer, stored.byteOffset, stored.length)
       const whole = await ParquetFooter.read({
         path: file.path,
         sizeBytes: content.length,
         bytes: (start, end) => bodyOf(content.subarray(start, end)),
       })
-      const footer = hasStructs ? projectionOf(file, whole, scan, wanted).footer : whole
+      const footer =
+        hasStructs || whole.hasLegacyCalendar
+          ? (await checkedProjection(original, whole, scan, wanted)).footer
+          : whole
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
       if (hasUnsupportedChunk(footer.groups)) return undefined
       // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.

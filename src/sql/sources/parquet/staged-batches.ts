@@ -105,7 +105,10 @@ async function* batchesOf(
 }
 
 /** DuckDB has not begun, so the pages may take all of the task's memory. */
-function reserving({ host, file, range }: Unstaged, { footer, columns }: Selection): FileInput['reserve'] {
+export function reserving(
+  { host, file, range }: Unstaged,
+  { footer, columns }: Projection,
+): FileInput['reserve'] {
   let reservedBytes = 0
   return async (pageBytes, explain) => {
     const bytes = Math.ceil(PAGE_OVERHEAD * pageBytes)

@@ -7,6 +7,7 @@ import type { FileInput } from '../file-input.ts'
 import { compressorsOf } from './codecs.ts'
 import { withoutDeleted } from './deleted-rows.ts'
 import { groupColumns, type GroupReading } from './group-columns.ts'
+import { checkCalendar } from './legacy-calendar.ts'
 import { checkedMetadata } from './parquet-checks.ts'
 import { ParquetInput } from './parquet-input.ts'
 import type { ParquetOptions } from './parquet-options.ts'
@@ -29,6 +30,9 @@ export async function* rangeRows(
   }))
   const opened: OpenedFile = { input, file, metadata, root }
   const layout = table ? await tableLayout(opened, options, table) : plainLayout(opened, options)
+  await file.decode(() =>
+    checkCalendar(file, metadata, groups, name => layout.columns?.includes(name) ?? true),
+  )
   const reading: GroupReading = {
     file,
     root,

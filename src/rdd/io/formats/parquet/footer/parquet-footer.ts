@@ -14,6 +14,7 @@ import {
   type Statistics,
 } from './chunk-metadata.ts'
 import { fileTail, readFooter } from './file-tail.ts'
+import { legacyTypes } from './legacy-types.ts'
 import { schemaColumns, type SchemaElement } from './schema-tree.ts'
 
 /** A stored file, as planner and tasks read it. */
@@ -37,8 +38,9 @@ type BloomFilters = 'usable' | 'none' | 'all'
 const FIRST_READ_BYTES = 64 * 1024
 const FOOTER_BYTES_MAX = 256 * 2 ** 20
 
-/** The id of a key in the key-value metadata, and converted types. */
+/** The ids of a key and a value in the key-value metadata, and converted types. */
 const KEY = 1
+const VALUE = 2
 const UTF8 = 0
 const TIMESTAMP_MILLIS = 9
 /** The ids of the logical type, of its fields, and of one of its units. */
@@ -57,6 +59,8 @@ export class ParquetFooter {
   isCorrected: boolean
   /** The columns that its key-value metadata marks as instants. */
   marked: string[] = []
+  /** Spark has written its dates or timestamps in the legacy calendar. */
+  hasLegacyCalendar = false
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
 
@@ -86,7 +90,12 @@ export class ParquetFooter {
           .list(() => rowGroup(reader, bytes, keepsBloomFilter))
           .filter(({ rows }) => rows > 0)
         this.#groupsAt = { start, end: reader.at }
-      } else if (field === FILE.metadata) this.marked = reader.list(() => markedColumn(reader)).flat()
+      } else if (field === FILE.metadata) {
+        const metadata = new Map(reader.list(() => keyAndValue(reader)))
+        const marks = [...metadata.keys()].filter(key => key.startsWith(INSTANT_KEY))
+        this.marked = marks.map(key => key.slice(INSTANT_KEY.length))
+        this.hasLegacyCalendar = legacyTypes(metadata).length > 0
+      }
     })
     if (this.#rowsAt.end === 0 || this.#groupsAt.start < this.#rowsAt.end)
       throw new RangeError('it has no row groups')
@@ -241,10 +250,14 @@ function timestampType(reader: ThriftReader): Pick<SchemaElement, 'isZonedNanose
   return { isZonedNanoseconds: isZoned && unit === TIMESTAMP.nanoseconds, ticksPerMs: TICKS_PER_MS[unit] }
 }
 
-function markedColumn(reader: ThriftReader): string[] {
+function keyAndValue(reader: ThriftReader): [string, Buffer | undefined] {
   let key = ''
-  reader.struct(field => field === KEY && (key = reader.binary().toString()))
-  return key.startsWith(INSTANT_KEY) ? [key.slice(INSTANT_KEY.length)] : []
+  let value: Buffer | undefined
+  reader.struct(field => {
+    if (field === KEY) key = reader.binary().toString()
+    else if (field === VALUE) value = reader.binary()
+  })
+  return [key, value]
 }
 
 function rowGroup(

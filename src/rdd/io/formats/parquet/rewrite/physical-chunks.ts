@@ -1,4 +1,11 @@
-import { parquetMetadata, parquetSchema, type SchemaElement, type SchemaTree } from 'hyparquet'
+import {
+  parquetMetadata,
+  parquetSchema,
+  type FileMetaData,
+  type RowGroup as GroupMetadata,
+  type SchemaElement,
+  type SchemaTree,
+} from 'hyparquet'
 import { compressorsOf } from '../codecs.ts'
 import type { Chunk } from '../pages/page-reader.ts'
 import type { ParquetFooter, RowGroup } from '../footer/parquet-footer.ts'
@@ -9,9 +16,13 @@ const INT96_BYTES = 12
 /** Describes a row group's chunks to the page reader without their logical types, so that it converts no value. */
 export async function physicalChunks(footer: ParquetFooter, group: RowGroup): Promise<Chunk[]> {
   const metadata = parquetMetadata(new Uint8Array(footer.tailFor([group])).buffer, { geoparquet: false })
-  const compressors = await compressorsOf(metadata.row_groups)
+  return await physicalChunksOf(metadata, metadata.row_groups[0]!)
+}
+
+export async function physicalChunksOf(metadata: FileMetaData, group: GroupMetadata): Promise<Chunk[]> {
+  const compressors = await compressorsOf([group])
   const paths = leafPaths(parquetSchema(metadata))
-  return metadata.row_groups[0]!.columns.map(({ meta_data: meta }, at) => {
+  return group.columns.map(({ meta_data: meta }, at) => {
     const schemaPath = paths[at]
     if (meta === undefined || schemaPath === undefined) throw new Error('a column has no metadata')
     const { name, type_length: width = 0 } = schemaPath.at(-1)!.element
