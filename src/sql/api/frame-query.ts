@@ -64,10 +64,8 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const names = new Map<string, TableSource>()
   await using database = await Database.open(action.options)
   const resolve = async (source: FrameSource, at: number): Promise<void> => {
-    let table: TableSource =
+    const table: TableSource =
       spec.origins.get(source)!.cached ?? (await queries[at]!.inlined(database, action))
-    if (action.options.mergesSchema && table.withAllColumns)
-      table = await table.withAllColumns(database, action)
     // The number tells versions of a table apart.
     const name = `${source.name}#${at + 1}`
     names.set(folded(name), table)
@@ -156,11 +154,6 @@ class FrameQuery extends SqlQuery {
       )
     }
     return files
-  }
-
-  override async forMergedSchema(action: ActionContext): Promise<SqlQuery> {
-    const mayLackColumns = this.#resolved.names.values().some(source => 'withAllColumns' in source)
-    return mayLackColumns && !this.isStored ? await frameQuery(this.#step, this.#resolved, action) : this
   }
 
   /** A union converts files whose inferred types differ, as for `1.10` and `1.2.3`. As text they need no conversion. */

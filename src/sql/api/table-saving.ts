@@ -60,8 +60,7 @@ export type RowsOpener = (action: ActionContext) => Promise<OpenRows>
 
 export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): RowsOpener {
   return async action => {
-    const given = await ready(action)
-    const query = action.options.mergesSchema ? await given.forMergedSchema(action) : given
+    const query = await ready(action)
     return {
       columns: await query.columns(action),
       isZoned: query.isZoned,

@@ -120,15 +120,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
   if (directories !== undefined) await checkNoTableFiles(found, named, directories, lookup)
   skipped.warn()
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
-  const table = await storedTable(found, plain, lookup)
-  const source = sourceOf(table)
-  // No column is left out without a warning.
-  if (table.warnings.length > 0 && !lookup.mergesSchema && !hasParameters(options))
-    source.withAllColumns = async (database, action) => {
-      const merging = { ...lookup, database, signal: action.options.signal, mergesSchema: true }
-      return sourceOf(await storedTable(found, plain, merging))
-    }
-  return source
+  return sourceOf(await storedTable(found, plain, lookup))
 }
 
 /**

@@ -4,7 +4,6 @@ import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
 import type { ZoneFilter } from '../planner/skipping/zone-filter.ts'
-import type { Database } from '../duckdb/database.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 
 export interface TableColumn extends TypedColumn {
@@ -29,8 +28,6 @@ export interface TableSource {
   origins?(action: ActionContext): Promise<ColumnOrigins>
   /** The same table, with those of the values that are among its origins read as text. They must not be fixed. */
   withText?(texts: readonly FileValue[], action: ActionContext): Promise<TableSource>
-  /** The same versions of files, read with `union_by_name`. Present if it may have left out columns of some. */
-  withAllColumns?(database: Database, action: ActionContext): Promise<TableSource>
   /** Data skipping: the table with only the files and row groups that pass the filter. */
   skipping?: (filter: ZoneFilter, action: ActionContext) => Promise<Relation>
   /** It is at most one small file, of which a LIMIT would save nothing. */

@@ -69,7 +69,7 @@ export async function csvColumns(
     })
   }
   const common = await commonColumns(schemas, 'csv', options, database)
-  const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
+  const types = new Map(common.map(({ name, type }) => [folded(name), type]))
   const all = [...inferredColumns.values()].flat().filter(({ column }) => types.has(folded(column)))
   for (const inferred of all) {
     inferred.type = types.get(folded(inferred.column))!
@@ -97,7 +97,7 @@ export async function csvColumns(
     name,
     type: types.get(folded(name)) ?? type,
   })
-  const columns = common.columns.map(column => declared.withMeaning(typed(column)))
+  const columns = common.map(column => declared.withMeaning(typed(column)))
   const forms = groups.flatMap(group =>
     [...group.warnings, ...loneHeaderWarnings(group)].map(text => `${group.path}: ${text}`),
   )
@@ -118,8 +118,7 @@ export async function csvColumns(
       ? column
       : { ...column, type: { ...column.type, meaning: 'no-values' } }
   const hasRecords = filled.length > 0 || groups.some(group => !group.sample.isComplete)
-  const mayHaveNewColumns = mergesSchema || common.warnings.length > 0
-  const omission = mayHaveNewColumns ? outsideSchemaWarning(filled, options) : undefined
+  const omission = mergesSchema ? outsideSchemaWarning(filled, options) : undefined
   return {
     columns: hasRecords ? markEmptyColumns(columns, all, [...samples.values()]) : columns.map(withoutValues),
     readings: readingsOf([]),
@@ -128,7 +127,7 @@ export async function csvColumns(
       formats: options.formats,
       withText: texts => ({ readings: readingsOf(texts) }),
     },
-    warnings: [...forms, ...(omission === undefined ? common.warnings : [omission]), ...typeWarnings],
+    warnings: [...forms, ...(omission === undefined ? [] : [omission]), ...typeWarnings],
   }
 }
 

@@ -36,18 +36,18 @@ interface FileType {
 }
 
 /**
- * The columns of the first file, or of all with `union_by_name`, each in the widest type of the files that have values.
- * @param isByName Undefined if the option is not set.
- * @throws BAD_CONTENT for a file that lacks a column
+ * The columns of all files, each in the widest type of the files that have values.
+ * @param isByName `union_by_name`. If it is false, only the columns of the first file count.
+ * @throws BAD_CONTENT for a file that lacks a column of the first, unless `isByName`
  */
 export async function commonColumns(
   schemas: readonly Schema[],
   format: Scan['format'],
   { isByName, syntax }: { isByName: boolean | undefined; syntax: ReaderSyntax },
   database: Database,
-): Promise<{ columns: TypedColumn[]; warnings: string[] }> {
+): Promise<TypedColumn[]> {
   const first = schemas[0]!
-  if (schemas.length === 1) return { columns: [...first.columns], warnings: [] }
+  if (schemas.length === 1) return [...first.columns]
   const filled = filledTypes(schemas)
   const voting = schemas.map(({ columns, empty }) =>
     columns.map(({ name, type }) => {
@@ -62,7 +62,7 @@ export async function commonColumns(
   const all = await database.describe(
     [...new Set(voting.map(each => noRows(each)))].join(' UNION ALL BY NAME '),
   )
-  if (isByName === true) return { columns: all, warnings: [] }
+  if (isByName === true) return all
   for (const { path, columns } of schemas) {
     const names = new Set(columns.map(({ name }) => folded(name)))
     const lacking = first.columns.find(({ name }) => !names.has(folded(name)))
@@ -72,17 +72,7 @@ export async function commonColumns(
         `it has no column "${lacking.name}", as ${first.path} has; ${syntax.call(format, { unionByName: true })} gives NULL for it`,
       )
   }
-  const columns = all.slice(0, first.columns.length)
-  const more = all.slice(first.columns.length).map(({ name }) => `"${name}"`)
-  const wider = schemas.find(schema => schema.columns.length > columns.length)
-  if (wider === undefined || isByName === false) return { columns, warnings: [] }
-  return {
-    columns,
-    warnings: [
-      `${wider.path}: columns that ${first.path} lacks are left out: ${more.join(', ')}; ` +
-        `${syntax.call(format, { unionByName: true })} reads them, and ${syntax.options({ unionByName: false })} leaves them out without this warning`,
-    ],
-  }
+  return isByName === false ? all.slice(0, first.columns.length) : all
 }
 
 /** Integers and decimals with more digits than a FLOAT has. */

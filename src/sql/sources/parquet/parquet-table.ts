@@ -96,7 +96,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       namesOf(columns) === namesOf(filled.columns),
   )
   const common = await commonColumns(schemas, 'parquet', inspection.options, database)
-  const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
+  const types = new Map(common.map(({ name, type }) => [folded(name), type]))
   const instants = new Set(schemas.flatMap(kind => kind.instants))
   // Where the files differ, a cast needs a field in common with each, and checks may read any field.
   const isUniform = ({ name, type }: TypedColumn): boolean =>
@@ -104,9 +104,9 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       columns.every(own => folded(own.name) !== folded(name) || isSameType(own.type, type)),
     )
   return {
-    ...groups.sizes(common.columns, isUniform),
-    columns: common.columns.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
-    warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
+    ...groups.sizes(common, isUniform),
+    columns: common.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
+    warnings: mixedTypeWarnings(schemas, common),
     columnWarnings: nanoseconds.warnings,
     readings: [...kinds.values()].map(kind => ({
       names: kind.columns.map(({ name }) => name),

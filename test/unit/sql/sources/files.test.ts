@@ -160,7 +160,10 @@ test('row groups with overlapping key ranges are not partitioned by range', asyn
 
 test('files with different types and columns are merged without losing values', async () => {
   const files = [await parquetOf('select 1 as n'), await parquetOf(`select 'x' as more, 1.5::double as N`)]
-  expect(await read(files)).toEqual([{ n: 1 }, { n: 1.5 }])
+  expect(await read(files)).toEqual([
+    { n: 1, more: null },
+    { n: 1.5, more: 'x' },
+  ])
   expect(await read(files, `from read_parquet('/t', union_by_name = true, filename = true)`)).toEqual([
     { n: 1, more: null, filename: '/t/0' },
     { n: 1.5, more: 'x', filename: '/t/1' },

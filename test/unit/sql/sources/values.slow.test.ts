@@ -226,7 +226,6 @@ test.each([
   ['v,2024\nOslo,5\nRome,7\n', 'header = true', ['Oslo', 'Rome']],
   ['v,1800,1850\nOslo,5,6\n', 'header = true', ['Oslo']],
   ['v,202412,202501\nOslo,5,6\n', 'header = true', ['Oslo']],
-  [['k\na\n', 'k,v\na,1\n'], 'union_by_name = true', ['null', '1']],
 ])('the warning about %j suggests %s, which resolves it', async (content, option, rows) => {
   const { warnings } = await ask(content)
   expect(warnings).toEqual([expect.stringMatching(/^\/t\/\d: /)])

@@ -210,7 +210,7 @@ describe('CSV', () => {
     expect(await all.orderBy('id').collect()).toEqual(merged)
     await all.select('id', 'name').saveAsTable('t', merging)
     const warning = expect.stringContaining('the schema lacks are left out: "w"')
-    expect(warnings).toEqual([warning, warning])
+    expect(warnings).toEqual([warning])
   })
 
   test.each([
