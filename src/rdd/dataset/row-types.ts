@@ -30,12 +30,13 @@ import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { isRecord, type Inference } from '../io/formats/schema/row-schema.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { steps } from '../lineage/builders.ts'
+import { hasUnlistedSource, implicitColumns } from '../lineage/implicit-columns.ts'
 import { builtin, type Probe } from '../lineage/lineage.ts'
 import type { ModeOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { StoredFile } from '../plan/stored-file.ts'
 import { derived, type Dataset } from './dataset.ts'
-import type { ActionOptions } from './run.ts'
+import { sketch, type ActionOptions } from './run.ts'
 
 /** Decides which columns of a dataset have a type already, for every writer of Parquet and for queries. */
 
@@ -84,9 +85,23 @@ export async function withRowTypes(
   const types: ColumnTypes = { ...Object.fromEntries(inherited), ...declared }
   const inference = { types, nested, declared: Object.keys(declared), temporal: true }
   const typed = Object.entries(columns ?? declared).filter(([name]) => folders.includes(name))
-  if (typed.length === 0) return { dataset, inference }
-  const checks = typed.map(column => ({ op: 'map', fn: builtin('typedFolder', [], column) }) as const)
-  return { dataset: derived(dataset, steps(dataset.lineage, operator, checks)), inference }
+  const fns = typed.map(column => builtin('typedFolder', [], column))
+  const undeclared =
+    columns === undefined ? [] : await undeclaredColumns(dataset, [...Object.keys(columns), ...folders], job)
+  if (undeclared.length > 0) fns.push(builtin('withoutColumns', [], [undeclared]))
+  if (fns.length === 0) return { dataset, inference }
+  const maps = fns.map(fn => ({ op: 'map', fn }) as const)
+  return { dataset: derived(dataset, steps(dataset.lineage, operator, maps)), inference }
+}
+
+/** The implicit columns that are not among the declared ones. */
+async function undeclaredColumns(
+  dataset: Dataset,
+  declared: readonly string[],
+  { signal }: Probe['options'],
+): Promise<string[]> {
+  if (hasUnlistedSource(dataset.lineage)) await sketch(dataset, { signal })
+  return implicitColumns(dataset.lineage).filter(name => !declared.includes(name))
 }
 
 /** @throws PLAN_INVALID */

@@ -35,7 +35,7 @@ import { PlanFunctions } from './plan-functions.ts'
 import { sampleBounds } from './range-bounds.ts'
 import { partials } from './requester.ts'
 import { dropUntried } from './snapshots.ts'
-import { pathFields, resolvedFiles, resolvedSplits } from './source-files.ts'
+import { jsonInFolders, pathFields, resolvedFiles, resolvedSplits } from './source-files.ts'
 import { StoredCopies } from './stored-copies.ts'
 
 /** What freezing needs of the context that a lineage belongs to. */
@@ -185,8 +185,9 @@ class Freezer {
         return frozenNode({ op: 'range', start, step, count, partitions }, [], lineage)
       }
       case 'textFile': {
-        const { paths, encoding, strict, tolerance, json } = lineage
+        const { paths, encoding, strict, tolerance } = lineage
         const splits = await resolvedSplits(lineage, this.#environment, this.#options)
+        const json = jsonInFolders(lineage) ?? lineage.json
         return frozenNode(
           {
             op: 'textFile',
@@ -231,7 +232,8 @@ class Freezer {
         return frozenNode({ op: 'kept', partitions, checksums, ...partitioner }, [], lineage, fingerprint)
       }
       case 'steps': {
-        const steps = lineage.steps.map(step => this.#functions.ofStep(step, lineage.label))
+        const isParsed = lineage.isParser === true && jsonInFolders(lineage.parent) !== undefined
+        const steps = isParsed ? [] : lineage.steps.map(step => this.#functions.ofStep(step, lineage.label))
         return this.#steps(this.#nodeOf(lineage.parent), steps, lineage.keepsPartitioner, lineage)
       }
       case 'resources': {

@@ -70,8 +70,8 @@ interface LineageBase {
   /** Where the user called it: "job.ts:12". */
   at?: string
   marks: Marks
-  /** A source whose options do not say whether to read partition columns. */
-  omitsFolderColumns?: boolean
+  /** A source that adds partition columns, although its options do not ask for them. */
+  hasImplicitFolders?: boolean
   /** A source whose paths were given as a list, such as `batch.paths`. */
   hasPathList?: boolean
 }
@@ -82,6 +82,8 @@ export interface Marks extends RddMarks {
   splits?: TextSplit[]
   /** The same for other file sources. */
   files?: FoundFile[]
+  /** The partition columns that the rows have got by default. */
+  implicitColumns?: readonly string[]
   /** The reader that the inspection of these files has chosen. */
   read?: LineageFn | undefined
   /** Set if the files are a snapshot of a Delta table. */
@@ -136,6 +138,8 @@ export type Lineage = LineageBase &
         minPartitions: number
         /** The specified encoding makes files unsplittable. */
         isWhole?: boolean
+        /** Replaces `json` and the parser in the next step, if the files lie in partition folders. */
+        jsonInFolders?: TolerantText['json']
       } & TextDecodingOptions &
         TolerantText)
     | {
@@ -157,7 +161,14 @@ export type Lineage = LineageBase &
       }
     /** A local checkpoint: partitions cached under this fingerprint, without lineage. */
     | ({ op: 'kept' } & CheckpointedPartitions)
-    | { op: 'steps'; parent: Lineage; steps: readonly LineageStep[]; keepsPartitioner: boolean }
+    | {
+        op: 'steps'
+        parent: Lineage
+        steps: readonly LineageStep[]
+        keepsPartitioner: boolean
+        /** It parses the lines of `jsonLines`. */
+        isParser?: boolean
+      }
     /** The elements of the parent, in a stage whose tasks each need these resources. */
     | { op: 'resources'; parent: Lineage; resources: Resources }
     | { op: 'union'; parents: readonly Lineage[] }

@@ -1,12 +1,12 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import { folderColumns } from '../io/formats/folder-columns.ts'
 import { undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
 import { groupSmallParts } from '../plan/inputs/group-small-parts.ts'
 import { joinedSplits } from '../plan/inputs/text-splits.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
-import type { TextSplit } from '../plan/plan.ts'
+import type { TextSplit, TolerantText } from '../plan/plan.ts'
 import { shownPath } from '../plan/remote-access.ts'
+import { folderNames } from './implicit-columns.ts'
 import type { Lineage } from './lineage.ts'
 import { SkippedFiles, warningOfSkipped } from '../plan/inputs/skipped-files.ts'
 
@@ -35,7 +35,7 @@ export async function resolvedSplits(
     skip => environment.files.resolveText(paths, minPartitions, { ...skip, signal, isWhole }),
     environment.onWarning,
   ).catch(adviseOnCommas(source))
-  warnOfFolderColumns(source, found, environment)
+  if (source.hasImplicitFolders === true) marks.implicitColumns ??= folderNames(found)
   marks.splits ??= groupSmallParts(found, ({ start, end }) => end - start, minPartitions).map(joinedSplits)
   return marks.splits
 }
@@ -58,7 +58,7 @@ export async function resolvedFiles(
   const found = (await source.find?.(resolve, { signal })) ?? { files: await resolve() }
   if (found.table === undefined) {
     skipped.warn()
-    warnOfFolderColumns(source, found.files, environment)
+    if (source.hasImplicitFolders === true) marks.implicitColumns ??= folderNames(found.files)
   }
   if (marks.files === undefined) Object.assign(marks, found)
   return marks.files ?? found.files
@@ -84,19 +84,7 @@ function adviseOnCommas({
   }
 }
 
-/** A column that the source's own path names is no surprise. A list may hold paths that the programmer has never seen. */
-function warnOfFolderColumns(
-  source: Lineage & { paths: readonly string[] },
-  files: readonly { path?: string }[],
-  environment: SourceEnvironment,
-): void {
-  if (source.omitsFolderColumns !== true) return
-  const all = new Set(files.flatMap(({ path = '' }) => Object.keys(folderColumns(path))))
-  const written = source.hasPathList === true ? [] : source.paths
-  const omitted = [...all].filter(name => !written.some(path => path.includes(`${name}=`)))
-  if (omitted.length === 0) return
-  environment.onWarning(
-    `${source.label}() omits the partition columns in folder names: "${omitted.join('", "')}". ` +
-      'Pass { folderColumns: true } to read them, or false to omit them without this warning',
-  )
+/** The options of a resolved text source, if it parses JSON itself because its files lie in partition folders. */
+export function jsonInFolders(source: Lineage): TolerantText['json'] {
+  return source.op === 'textFile' && source.marks.implicitColumns?.length ? source.jsonInFolders : undefined
 }

@@ -11,7 +11,7 @@ import {
 import { commonSchema } from '../io/formats/csv/csv-files.ts'
 import { csvOptionsFault, isInferring, type CsvOptions } from '../io/formats/csv/csv-options.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
-import { filenameFault } from '../io/formats/folder-columns.ts'
+import { filenameFault, IMPLICIT_FOLDERS } from '../io/formats/folder-columns.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
 import type { ParquetOptions } from '../io/formats/parquet/parquet-options.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
@@ -19,7 +19,7 @@ import type { FileResolver } from '../plan/job-runner.ts'
 import { checkPartitions } from '../plan/partition-limit.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import { invalid, partitionCount } from './arguments.ts'
-import { origin, steps } from './builders.ts'
+import { origin } from './builders.ts'
 import { builtin, type Lineage, type LineageFn } from './lineage.ts'
 import { streamed } from './stream-source.ts'
 
@@ -106,20 +106,30 @@ export function jsonLines(
   if (fault !== undefined) throw invalid(`${label}(): ${fault}`)
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
-  const omitsFolderColumns = options.folderColumns === undefined
+  const hasImplicitFolders = options.folderColumns === undefined
+  // Only the source knows the file and line of a record, so it parses them itself.
+  const json = { ...(decimals !== undefined && { decimals }), ...(filename !== false && { filename }) }
+  const isStrict = !isDropping(options)
   const lines = {
     ...textFile(path, { ...options, strict: options.strict ?? true }, least, label),
-    omitsFolderColumns,
+    ...(hasImplicitFolders && {
+      hasImplicitFolders,
+      jsonInFolders: { ...json, ...IMPLICIT_FOLDERS, isStrict },
+    }),
   }
-  // Only the source knows the file and line of a record, so it parses them itself.
-  const json = decimals === undefined ? {} : { decimals }
-  const added = { ...(folderColumns && { folderColumns }), ...(filename !== false && { filename }) }
   if (folderColumns || filename)
-    return { ...lines, json: { ...json, ...added, isStrict: !isDropping(options) } }
-  if (isDropping(options)) return { ...lines, json }
+    return { ...lines, json: { ...json, ...(folderColumns && { folderColumns }), isStrict } }
+  if (!isStrict) return { ...lines, json }
   const fn = decimals === undefined ? builtin('jsonOfLine') : builtin('jsonOfLine', [], [{ decimals }])
   const parse = { op: 'flatMap', fn } as const
-  return steps(lines, label, [parse])
+  return {
+    op: 'steps',
+    ...origin(label),
+    parent: lines,
+    steps: [parse],
+    keepsPartitioner: false,
+    isParser: true,
+  }
 }
 
 /** Small files share a partition. */
@@ -153,10 +163,12 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const { multiLine, encoding = 'utf-8' } = options
   const cuts = multiLine === true ? (['csv'] as const) : (['csv', 'lines'] as const)
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
-  const given = { ...options, strict: options.strict ?? true }
+  const hasImplicitFolders =
+    options.folderColumns === undefined && (options.header === true || options.columns !== undefined)
+  const given = { ...options, strict: options.strict ?? true, ...(hasImplicitFolders && IMPLICIT_FOLDERS) }
   const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
-    omitsFolderColumns: given.folderColumns === undefined && (given.header === true || 'columns' in given),
+    hasImplicitFolders,
     async find(resolve, abort) {
       const found = listed ?? (await resolve())
       if ((found.length < 2 && texts.length === 0) || !isInferring(given)) return { files: found }
@@ -183,11 +195,9 @@ function isWide(operator: string, encoding: string): boolean {
 
 export function parquet(path: Paths, options: ParquetOptions): Lineage & { op: 'files' } {
   const layout = { by: 'block', cuts: ['binary', 'lines', 'csv'] } as const
-  const source = files('parquet', path, layout, builtin('readParquet', [], [{ ...options }]), options)
-  return {
-    ...source,
-    omitsFolderColumns: options.folderColumns === undefined && options.columns === undefined,
-  }
+  const hasImplicitFolders = options.folderColumns === undefined
+  const read = builtin('readParquet', [], [{ ...options, ...(hasImplicitFolders && IMPLICIT_FOLDERS) }])
+  return { ...files('parquet', path, layout, read, options), hasImplicitFolders }
 }
 
 function files(

@@ -1,6 +1,6 @@
 import { isBuiltin } from '../engine/branch.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
-import { folderColumns } from '../io/formats/folder-columns.ts'
+import { folderColumns, type PathOptions } from '../io/formats/folder-columns.ts'
 import { fileStatistics } from '../lineage/assemble-plan.ts'
 import { mayMatch } from '../plan/inputs/may-match.ts'
 import { encodeCondition } from '../plan/inputs/planned-condition.ts'
@@ -15,7 +15,7 @@ import type { RecordSource, RowUse } from './record-source.ts'
 export function filesRule(node: PlanNode): RecordSource | undefined {
   if (node.op !== 'files' || node.read.kind !== 'builtin') return undefined
   const { files, read, tolerance } = node
-  const options: CsvOptions = Object(read.args?.[0])
+  const options: CsvOptions & PathOptions = Object(read.args?.[0])
   const isParquet = read.name === 'readParquet'
   if (!isParquet && !(read.name === 'readCsv' && hasPlainRows(options))) return undefined
   const logStatistics = fileStatistics.get(files)
@@ -29,7 +29,7 @@ export function filesRule(node: PlanNode): RecordSource | undefined {
       const isRead = files.map(({ path }, file) =>
         logStatistics
           ? mayMatch(condition, field => logStatistics(file, field))
-          : !options.folderColumns || foldersMayMatch(path, condition),
+          : !isDecidedByFolders(options) || foldersMayMatch(path, condition),
       )
       const parts = node.parts.map(ranges => ranges.filter(({ file }) => isRead[file]))
       const rowGroups = isParquet && { pruning: { condition: encodeCondition(condition) } }
@@ -49,7 +49,8 @@ export function jsonRule(node: PlanNode, { nodes }: Plan): RecordSource | undefi
   return {
     isRepeatable: !splits.some(({ blockId }) => isRemoteBlock(blockId)),
     prune({ selection, condition }) {
-      if (!condition || !source.json?.folderColumns || source.tolerance) return withPruning(node, selection)
+      if (!condition || !isDecidedByFolders(source.json) || source.tolerance)
+        return withPruning(node, selection)
       const paths = splits.flatMap(({ path }) => path ?? [])
       const skipped = new Set(paths.filter(path => !foldersMayMatch(path, condition)))
       const emptied = (split: TextSplit): TextSplit => ({
@@ -66,6 +67,11 @@ export function jsonRule(node: PlanNode, { nodes }: Plan): RecordSource | undefi
 /** Without names, rows are arrays. A declared column `__proto__` sets the prototype of its row. */
 function hasPlainRows({ header, columns }: CsvOptions): boolean {
   return header === true || (columns !== undefined && !columns.includes('__proto__'))
+}
+
+/** Otherwise a file may have a column of the same name, with other values. */
+function isDecidedByFolders(options: PathOptions = {}): boolean {
+  return options.folderColumns === true && options.isImplicit !== true
 }
 
 function foldersMayMatch(path: string, condition: NonNullable<RowUse['condition']>): boolean {

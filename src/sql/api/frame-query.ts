@@ -190,11 +190,13 @@ class FrameQuery extends SqlQuery {
     // Outside UTC, instants are TIMESTAMPTZ.
     const instants = this.compiled.columns.filter(({ shape }) => shape === 'instant' && !this.isZoned)
     const empty = this.compiled.columns.filter(({ shape }) => shape === 'empty')
+    const given = await Promise.all(this.#resolved.names.values().map(table => table.columns(action)))
+    const implicit = given.flat().filter(({ isImplicit }) => isImplicit)
     let isBound = false
     try {
       return await super.bind(action, query => {
         isBound = true
-        const marked = withFrameColumns(query, { numbers, instants, empty })
+        const marked = withFrameColumns(query, { numbers, instants, empty, implicit })
         return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
       })
     } catch (error) {

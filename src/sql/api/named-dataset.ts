@@ -8,6 +8,7 @@ import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+import { implicitColumns } from '../../rdd/lineage/implicit-columns.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { ColumnOrigins } from '../duckdb/file-values.ts'
 import { canReadAsText, datasetOrigins, datasetWithText } from './dataset-origins.ts'
@@ -94,10 +95,16 @@ async function encode(
   const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })
+  const implicit = isInferred ? implicitColumns(dataset.lineage) : []
   const columns = ((await source?.columns()) ?? []).map(({ name, type: stored }) => {
     const type = isInferred ? withJsNumbers(stored) : stored
     const kind = rows.open?.get(name)
-    return { name, type: kind === undefined ? type : withoutValues(type, kind), isField: true }
+    return {
+      name,
+      type: kind === undefined ? type : withoutValues(type, kind),
+      isField: true,
+      ...(implicit.includes(name) && { isImplicit: true }),
+    }
   })
   const isCsvReader = canReadAsText(dataset.lineage)
   const origins = datasetOrigins(dataset, columns, schema)

@@ -7,6 +7,7 @@ import { currentFences, withTxn, type Fences } from '../delta/write/write-txn.ts
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
+import { implicitColumns } from '../../rdd/lineage/implicit-columns.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { deltaSink } from '../../rdd/lineage/saved-lineage.ts'
 import type { JobLabels } from '../../rdd/plan/job-runner.ts'
@@ -86,11 +87,13 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       throw invalid('saveAsTable(): rows must be objects with at least one column')
     const source = hasColumns ? await typedSource(naming, rows, options) : undefined
     const described = (await source?.columns()) ?? []
+    const implicit = rows.isInferred ? implicitColumns(dataset.lineage) : []
     const held = stack.move()
     return {
       columns: described.map(column => ({
         ...column,
         type: givenType(rows, column),
+        isImplicit: implicit.includes(column.name),
         isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
       })),
       isZoned: false,

@@ -100,7 +100,7 @@ export class PostgresSave {
     await connection.begin('ISOLATION LEVEL READ COMMITTED')
     if ((await record?.claim(onWarning)) === false) return { rowCount: 0, skipped: true }
 
-    await stage(connection, table, rows, timeZone, copy)
+    await stage(connection, table, columns, rows, timeZone, copy)
     await checkRounding(connection, table)
     // Defaults and triggers get the same time zone as for the table's other writers.
     await connection.run('SET LOCAL timezone TO DEFAULT')
@@ -168,21 +168,26 @@ async function upsert(connection: Connection, table: TargetTable, keys: readonly
 async function stage(
   connection: Connection,
   { columns }: TargetTable,
+  all: readonly TypedColumn[],
   rows: SavedRows,
   timeZone: string,
   copy: RunningCopy,
 ): Promise<void> {
-  const items = columns.map(
-    ({ name, given, type }) => `${identifier(name)} ${unroundedType(given.type, type) ?? type.sql}`,
-  )
+  const targets = new Map(columns.map(column => [column.given.name, column]))
+  // A column that the table does without is sent as NULL.
+  const items = all.map((given, at) => {
+    const { name, type } = targets.get(given.name) ?? { name: `shoal omitted ${at}` }
+    return `${identifier(name)} ${type === undefined ? 'text' : (unroundedType(given.type, type) ?? type.sql)}`
+  })
+  const textOf = (column: TypedColumn): string =>
+    targets.has(column.name) ? printedValue(column, targets.get(column.name)!.type) : 'NULL::VARCHAR'
   await connection.run(
     `CREATE TABLE ${STAGED} ("shoal constant" boolean, ${items.join(', ')}) ON COMMIT DROP; ` +
       `SET LOCAL timezone = ${literal(timeZone)}`,
   )
-  const types = new Map(columns.map(({ given, type }) => [given.name, type]))
   const sent = new CsvRows()
   async function* chunks(signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
-    for await (const chunk of rows.csv(column => printedValue(column, types.get(column.name)!), signal)) {
+    for await (const chunk of rows.csv(textOf, signal)) {
       const before = sent.count
       sent.scan(chunk)
       copy.add(sent.count - before, chunk.length)

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { z } from 'zod'
 import { printable } from '../../base/printable.ts'
+import type { TableColumn } from '../sources/table-source.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { isInstant, isScalar, VARCHAR, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
@@ -47,7 +48,7 @@ const named = z.object({ name: z.string() })
 export async function findTarget(
   connection: Connection,
   { sql, hasSchema }: TableName,
-  given: readonly TypedColumn[],
+  given: readonly TableColumn[],
   keys: readonly string[] | undefined,
 ): Promise<TargetTable> {
   const { target } = connection
@@ -66,9 +67,10 @@ export async function findTarget(
   const attributes = await connection.rows(attribute, ATTRIBUTES, [sql])
   const types = await resolveTypes(connection, attributes)
   const names = attributes.map(({ name }) => name)
-  const columns = given.map(column => {
+  const columns = given.flatMap(column => {
     const name = matchName(names, column.name)
     if (name !== undefined) return { name, given: column, type: types[names.indexOf(name)]! }
+    if (column.isImplicit === true) return []
     throw invalid(
       `${target}: there is no column ${inspect(column.name)} among ${inspect(names)}: drop or rename it`,
     )

@@ -67,8 +67,11 @@ export async function tableFaults(
 }
 
 /** The columns of a row that the write matches with the table's by name. Undefined if it goes by position. */
-function storedNames({ fields, match }: CheckedTable, { types }: TypedResult): string[] | undefined {
-  const names = Object.keys(types)
+function storedNames(
+  { fields, match, implicit = [] }: CheckedTable,
+  { types }: TypedResult,
+): string[] | undefined {
+  const names = Object.keys(types).filter(name => !implicit.includes(name) || fieldNamed(fields, name))
   if (match === 'name') return names
   const known = names.filter(name => fieldNamed(fields, name) !== undefined)
   if (typeof match !== 'string') return known.filter(name => match.includes(folded(name)))

@@ -58,9 +58,24 @@ export async function withMeanings(
       name: column.name,
       type,
       ...(fields.has(folded(column.name)) && { isField: true }),
+      ...(passesImplicit(lineage, tables) && { isImplicit: true }),
       ...(feedWithoutKeys && { feedWithoutKeys }),
     }
   })
+}
+
+/** Whether it is an implicit column of a table, unchanged and under its own name. */
+function passesImplicit({ name, value, expandedTable }: Column, tables: TableSchemas): boolean {
+  return (
+    expandedTable !== undefined &&
+    value.every(
+      ({ source, how }) =>
+        how === 'passed' &&
+        source.kind === 'column' &&
+        folded(source.name) === name &&
+        tables.get(source.table)![source.index]!.isImplicit,
+    )
+  )
 }
 
 /** A column that the query names stays a VARCHAR, as the manual promises. */

@@ -25,7 +25,7 @@ import { checkNotFixed, fixedSnapshot } from './fixed-versions.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
 import { emptySave, holdsSave } from './files/empty-save.ts'
-import { fileConstants, omittedFolderWarnings } from './files/file-constants.ts'
+import { fileConstants } from './files/file-constants.ts'
 import { inspectedFiles, type InspectionContext, type InspectionResult } from './files/file-inspection.ts'
 import { jsonTable } from './json/json-table.ts'
 import { parquetTable } from './parquet/parquet-table.ts'
@@ -73,7 +73,7 @@ export interface TableLookup extends AbortOptions {
   warn: (message: string) => void
 }
 
-type InspectedTable = StoredTable & Pick<InspectionResult, 'inference'>
+type InspectedTable = StoredTable & Pick<InspectionResult, 'inference'> & { implicit?: string[] }
 
 const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
 const EXTENSIONS = [
@@ -143,11 +143,12 @@ function hasParameters(options: ReadonlyMap<string, string>): boolean {
   return options.values().some(sql => sql.includes('getvariable'))
 }
 
-function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
-  const columns =
-    relation.scan.format === 'json'
-      ? relation.columns.map(column => ({ ...column, isField: true }))
-      : relation.columns
+function sourceOf({ inference, implicit = [], ...relation }: InspectedTable): TableSource {
+  const columns = relation.columns.map(column => ({
+    ...column,
+    ...(relation.scan.format === 'json' && { isField: true }),
+    ...(implicit.includes(column.name) && { isImplicit: true }),
+  }))
   const origins = originsOf(relation, inference)
   const source: TableSource = {
     columns: async () => columns,
@@ -161,6 +162,7 @@ function sourceOf({ inference, ...relation }: InspectedTable): TableSource {
         ...relation,
         ...rest,
         inference,
+        implicit,
         columns: relation.columns.map(column => columnWithText(texts, column)),
         scan: { ...relation.scan, readings },
       })
@@ -258,12 +260,8 @@ async function tableOf(
   if (inspected === undefined) return undefined
   const { columns: stored, readings, readingOf, ...layout } = inspected
   const filled = new Set(layout.splits.map(({ file }) => file))
-  const constants = await fileConstants(inspection, filled)
-  const warnings = [
-    ...layout.warnings,
-    ...constants.flatMap(({ warning }) => warning ?? []),
-    ...omittedFolderWarnings(inspection, filled, [...stored, ...constants]),
-  ]
+  const constants = await fileConstants(inspection, filled, stored)
+  const warnings = [...layout.warnings, ...constants.flatMap(({ warning }) => warning ?? [])]
   const columns = new Map(stored.map(column => [folded(column.name), column]))
   const { filename, encoding, syntax } = inspection.options
   if (filename !== undefined && columns.has(folded(filename)))
@@ -286,7 +284,8 @@ async function tableOf(
     constants: constants.map(({ name }) => name),
     guessedWhole: [],
   }
-  return { kind: 'stored', columns: [...columns.values()], scan, ...layout, warnings }
+  const implicit = constants.filter(({ isImplicit }) => isImplicit).map(({ name }) => name)
+  return { kind: 'stored', columns: [...columns.values()], scan, ...layout, warnings, implicit }
 }
 
 async function formatOf({ files }: InspectionContext): Promise<Scan['format']> {

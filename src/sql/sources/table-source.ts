@@ -9,6 +9,8 @@ import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 export interface TableColumn extends TypedColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */
   isField?: boolean
+  /** It comes from the names of folders, and no option has asked for it. A table that lacks it does without it. */
+  isImplicit?: boolean
   /** It may hold the `_change_type` of these changes, in which an update is a delete and an insert. */
   feedWithoutKeys?: ChangeFeed
 }

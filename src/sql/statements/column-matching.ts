@@ -9,6 +9,15 @@ export function surplusOf(source: readonly TableColumn[], target: readonly strin
   return source.filter(({ name }) => !names.has(folded(name)))
 }
 
+/** Leaves out the implicit columns that the table lacks, unless they may have a place by position. */
+export function withoutImplicit(source: readonly TableColumn[], target: readonly string[]): TableColumn[] {
+  const surplus = surplusOf(source, target)
+  return source.filter(
+    column =>
+      !(column.isImplicit && surplus.includes(column) && (column.isField || source.length > target.length)),
+  )
+}
+
 /** Objects go by name if a name overlaps. A computed column that the table lacks, such as `now()`, needs its position. */
 export function goesByName(source: readonly TableColumn[], target: readonly string[]): boolean {
   const surplus = surplusOf(source, target)

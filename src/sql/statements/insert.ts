@@ -10,7 +10,7 @@ import { folded, identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
-import { firstMisplaced, goesByName, positionWarning, surplusOf } from './column-matching.ts'
+import { firstMisplaced, goesByName, positionWarning, surplusOf, withoutImplicit } from './column-matching.ts'
 import type { Cursor } from './cursor.ts'
 import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type Tokens } from './script.ts'
 import { counted, type ParsedStatement, type ScriptQuery, type Session } from './session.ts'
@@ -132,9 +132,10 @@ function selectsAll(query: Cursor): boolean {
 function implicitMatch(
   { mergeSchema }: Session,
   target: Target,
-  source: readonly TableColumn[],
+  given: readonly TableColumn[],
   { names, isListed, hasStar }: { names: readonly string[]; isListed: boolean; hasStar: boolean },
 ): { byName?: boolean; warning?: string } {
+  const source = mergeSchema ? given : withoutImplicit(given, names)
   const surplus = surplusOf(source, names)
   // A list of columns may rename fields, and needs a value for each.
   const mayGoByName = !isListed || (surplus.length === 0 && source.length === names.length)

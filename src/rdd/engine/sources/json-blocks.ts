@@ -2,7 +2,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { TolerantText } from '../../plan/plan.ts'
 import type { RangeDrops } from '../../shared/drop-report.ts'
 import type { Block } from '../../task/blocks/block.ts'
-import { pathColumns } from '../../io/formats/folder-columns.ts'
+import { folderColumns, pathColumns } from '../../io/formats/folder-columns.ts'
 import { jsonOfLine, jsonOfLines } from '../../io/formats/json-line.ts'
 import { isRecord } from '../../io/formats/schema/row-schema.ts'
 import type { TaskContext } from '../task-context.ts'
@@ -17,10 +17,16 @@ export function jsonOfBlocks(
   drops: RangeDrops | undefined,
 ): (block: Block) => unknown[] {
   const dropping = jsonOfLines(json, drops)
-  const { added, check } = pathColumns(path, json)
+  const { added, check } = pathColumns(
+    path,
+    json.isImplicit === true ? { ...json, folderColumns: false } : json,
+  )
   const option = json.filename === undefined ? 'folderColumns' : 'filename'
+  const implicit = json.isImplicit === true ? Object.entries(folderColumns(path)) : []
   return block => {
     const rows = json.isStrict === true ? strictRows(task, json, block) : dropping(block.text)
+    for (const [name, value] of implicit)
+      for (const row of rows) if (isRecord(row) && !Object.hasOwn(row, name)) row[name] = value
     if (added === undefined) return rows
     for (const row of rows) {
       if (!isRecord(row))

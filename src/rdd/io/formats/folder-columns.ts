@@ -29,10 +29,34 @@ export function folderColumns(path: string, isSql = false): Record<string, strin
   return columns
 }
 
+/** How a task learns which columns to take from a file's path. */
+export interface PathOptions {
+  folderColumns?: boolean
+  /** `folderColumns` is only the default, so it replaces no value of a file, and adds none to a row that is no object. */
+  isImplicit?: boolean
+  filename?: boolean | string
+}
+
+/** Peers of 0.8.0 know only the first of these. */
+export const IMPLICIT_FOLDERS = { folderColumns: true, isImplicit: true } as const
+
+/** The columns that the options add from a file's folders. @param own Those of the file. */
+export function addedFolders(
+  path: string,
+  options: PathOptions,
+  own: readonly string[],
+): Record<string, string | null> {
+  const all = options.folderColumns === true ? folderColumns(path) : {}
+  if (options.isImplicit !== true) return all
+  // SQL cannot tell names apart by their case.
+  const isOwn = (name: string): boolean => own.some(each => each.toLowerCase() === name.toLowerCase())
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !isOwn(name)))
+}
+
 /** The columns that the options add from a file's path, and a check that the file's own columns leave room for them. */
-export function pathColumns(path: string, options: { folderColumns?: boolean; filename?: boolean | string }) {
+export function pathColumns(path: string, options: PathOptions, own: readonly string[] = []) {
   const name = options.filename === true ? 'filename' : options.filename || undefined
-  const folders = options.folderColumns === true ? folderColumns(path) : {}
+  const folders = addedFolders(path, options, own)
   const check = (hasColumn: (name: string) => boolean): void => {
     if (name === undefined || !(hasColumn(name) || Object.hasOwn(folders, name))) return
     throw badContent(path, `it has a column "${name}" of its own: name another, as in { filename: 'path' }`)

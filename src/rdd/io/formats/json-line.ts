@@ -29,8 +29,8 @@ export interface JsonOptions {
   decimals?: 'number' | 'string'
   /**
    * Adds the partition columns in folder names to each row, as strings or null: `year` for `/sales/year=2025/a.jsonl`.
-   * Without the option, a warning names the columns that are omitted.
-   * @default false
+   * If it is not set, a record's own key of that name stays, and so does a row that is no object.
+   * @default true
    */
   folderColumns?: boolean
   /** Adds the path of each row's file, under this name or `filename`, as in SQL. @default false */

@@ -220,6 +220,7 @@ export const node = z.discriminatedUnion('op', [
       .object({
         decimals: z.enum(['number', 'string']).exactOptional(),
         folderColumns: z.boolean().exactOptional(),
+        isImplicit: z.boolean().exactOptional(),
         filename: z.union([z.literal(true), text]).exactOptional(),
         isStrict: z.boolean().exactOptional(),
       })

@@ -64,6 +64,8 @@ export interface VectorFiles {
 export interface GivenColumn extends TypedColumn {
   /** An option of the save has given its type. */
   isDeclared?: boolean
+  /** It is left out if the table lacks it. */
+  isImplicit?: boolean
 }
 
 export interface GivenRows {
@@ -193,7 +195,7 @@ export function tableFiles(
       ...partitionFields.map(({ name }) => ({ name, type: VARCHAR })),
     ],
     partitionBy: partitionFields.map(({ name }) => name),
-    given: targets.map((field, at) => ({ field, type: columns[at]!.type })),
+    given: targets.flatMap((field, at) => (field ? { field, type: columns[at]!.type } : [])),
     targets: isUpdate
       ? [...fields, undefined, ...updates.map(({ column }) => fieldNamed(fields, column))]
       : targets,
@@ -266,8 +268,22 @@ export function storedValue(
   return checkedCast(value, type, field, options)
 }
 
-/** The field of each column. */
+/** The field of each column, unless it is left out. By position, that happens only to columns for which there is no place. */
 function targetsOf(
+  table: string,
+  fields: Field[],
+  columns: readonly GivenColumn[],
+  match: Exclude<ColumnMatch, Updates>,
+): (Field | undefined)[] {
+  const hasPlaces = match !== 'name' && columns.length <= (match === 'position' ? fields : match).length
+  const stored = columns.filter(
+    ({ name, isImplicit }) => hasPlaces || !isImplicit || fieldNamed(fields, name),
+  )
+  const targets = matchedFields(table, fields, stored, match)
+  return columns.map(column => targets[stored.indexOf(column)])
+}
+
+function matchedFields(
   table: string,
   fields: Field[],
   columns: readonly TypedColumn[],

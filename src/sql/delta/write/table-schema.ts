@@ -18,6 +18,8 @@ export interface CheckedTable extends Omit<Destination, 'errors'> {
   partitionBy: readonly string[]
   /** The program has not given `columns`. */
   isInferred: boolean
+  /** The columns that the write leaves out if the table lacks them. */
+  implicit?: readonly string[]
 }
 
 /** The schema of a table for these columns. @throws SQL_INVALID for types and names that Delta Lake lacks */

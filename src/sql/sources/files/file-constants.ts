@@ -8,7 +8,6 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { castOperand, hasCastOperand } from '../../conversions/time-casts.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, literalList } from '../../duckdb/sql-text.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { InspectionContext } from './file-inspection.ts'
@@ -20,6 +19,7 @@ export interface FileConstant extends TypedColumn {
   /** One value per file. */
   values: (string | null)[]
   warning?: string | undefined
+  isImplicit?: boolean
 }
 
 /** A Hive partition column gets the first type that fits all values. Numbers with leading zeros stay text. */
@@ -35,28 +35,33 @@ const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]\d+)?$/
 /**
  * The columns that come from the paths of files: `filename`, and those of folders such as `year=2025`.
  * @param filled The indexes of the files with data. The others may lie in any folder.
+ * @param stored The files' own columns.
  */
 export async function fileConstants(
   { files, options, database }: InspectionContext,
   filled: ReadonlySet<number>,
+  stored: readonly TypedColumn[],
 ): Promise<FileConstant[]> {
   const constants: FileConstant[] = []
   if (options.filename !== undefined)
     constants.push({ name: options.filename, type: VARCHAR, values: files.map(({ path }) => path) })
   const folders = files.map(({ path }) => folderColumns(path, true))
-  const [first = 0] = filled
-  const names = Object.keys(folders[first]!).sort()
-  const odd = folders.findIndex(
-    (each, at) =>
-      (filled.has(at) || filled.size === 0) && Object.keys(each).sort().join('/') !== names.join('/'),
-  )
-  if (odd >= 0 && options.hasFolders === true)
-    throw sqlInvalid(
-      `hive_partitioning: the folders of ${files[odd]!.path} name other columns than those of ${files[first]!.path}`,
-    )
-  if (odd >= 0 || options.hasFolders === false) return constants
+  if (options.hasFolders === false) return constants
+  const layouts = folders.filter((_, at) => filled.has(at) || filled.size === 0)
+  const spellings = Map.groupBy(new Set(layouts.flatMap(each => Object.keys(each))), folded)
+  const all = Array.from(spellings.values(), ([name]) => name!).sort()
+  const isUniform = layouts.every(each => Object.keys(each).length === all.length)
+  // A folder that only some files have must not replace a column that the others store.
+  const taken = new Set([...stored, ...constants].map(({ name }) => folded(name)))
+  const names = all.filter(name => isUniform || !taken.has(folded(name)))
   for (const name of names) {
-    const values = folders.map(each => each[name] ?? null)
+    const values = folders.map(
+      each =>
+        spellings
+          .get(folded(name))!
+          .map(spelling => each[spelling])
+          .find(value => value !== undefined) ?? null,
+    )
     const fitting = FOLDER_TYPES.find(
       ([, form]) => options.infersFolderTypes && values.every(value => value === null || form.test(value)),
     )
@@ -71,7 +76,9 @@ export async function fileConstants(
         : undefined
     const isDeclared = type !== undefined && type !== fitting?.[0]
     const texts = isDeclared ? await castOperands(values, type, database) : values
-    constants.push({ name, type: type ?? VARCHAR, values: texts, warning })
+    const isImplicit =
+      options.hasFolders === undefined && (named ?? declared) === undefined && !taken.has(folded(name))
+    constants.push({ name, type: type ?? VARCHAR, values: texts, warning, isImplicit })
   }
   return constants
 }
@@ -89,23 +96,6 @@ async function castOperands(
   )
   const operands = new Map(rows)
   return values.map(value => operands.get(value) ?? null)
-}
-
-/** Files whose folders name different columns get none of them. @param columns Those of the table. */
-export function omittedFolderWarnings(
-  { files, options }: InspectionContext,
-  filled: ReadonlySet<number>,
-  columns: readonly TypedColumn[],
-): string[] {
-  if (options.hasFolders === false || options.filename !== undefined) return []
-  const known = new Set(columns.map(({ name }) => folded(name)))
-  const names = new Set([...filled].flatMap(at => Object.keys(folderColumns(files[at]!.path))))
-  const omitted = [...names].filter(name => !known.has(folded(name)))
-  if (omitted.length === 0) return []
-  return [
-    `the partition columns "${omitted.join('", "')}" are left out, because the folders of the files name different columns: ` +
-      `read each layout separately, or take the values from the path that ${options.syntax.options({ filename: 'path' })} adds`,
-  ]
 }
 
 /** The folded names of the columns that the path of a file can give. */

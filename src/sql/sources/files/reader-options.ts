@@ -14,7 +14,7 @@ export interface ReaderOptions {
   isByName: boolean | undefined
   /** The name of the column with each row's file. */
   filename: string | undefined
-  /** hive_partitioning. If undefined, it applies when all files have the same partition columns. */
+  /** hive_partitioning, if the user has set it. */
   hasFolders: boolean | undefined
   folderTypes: Record<string, string>
   infersFolderTypes: boolean

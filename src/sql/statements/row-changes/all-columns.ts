@@ -1,6 +1,12 @@
 import { folded, identifier, nameList } from '../../duckdb/sql-text.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
-import { firstMisplaced, goesByName, positionWarning, surplusOf } from '../column-matching.ts'
+import {
+  firstMisplaced,
+  goesByName,
+  positionWarning,
+  surplusOf,
+  withoutImplicit,
+} from '../column-matching.ts'
 import type { Cursor } from '../cursor.ts'
 import { paired, type Assignment } from './assignments.ts'
 
@@ -27,9 +33,10 @@ const CHOSEN_NAME = /^(?!col\d+$|NULL$)[\p{L}_][\p{L}\p{N}_ ]*$/u
 export function allColumns(
   cursor: Cursor,
   alias: string,
-  { table, target, source, used, mergesSchema, warnings }: MergeColumns,
+  { table, target, source: offered, used, mergesSchema, warnings }: MergeColumns,
   by: string | undefined,
 ): Assignment[] {
+  const source = mergesSchema ? offered : withoutImplicit(offered, target)
   const assign = (
     columns: readonly TableColumn[],
     to: readonly string[] = columns.map(({ name }) => name),

@@ -27,17 +27,27 @@ interface Meanings {
   instants: readonly { name: string }[]
   /** Those whose source had no value to infer a type from. */
   empty: readonly { name: string }[]
+  /** Those of its sources that a table may do without. */
+  implicit: readonly { name: string }[]
 }
 
 /** Gives the columns of a DataFrame's query their meanings, and lets INSERT and MERGE match them by name. */
-export function withFrameColumns(query: BoundQuery, { numbers, instants, empty }: Meanings): BoundQuery {
+export function withFrameColumns(
+  query: BoundQuery,
+  { numbers, instants, empty, implicit }: Meanings,
+): BoundQuery {
   const typeOf = ({ name, type }: TypedColumn): DataType => {
     if (type.kind === 'integer' && type.bits > 32 && numbers.some(each => each.name === name)) return COUNT
     if ((type.kind === 'text' || type.kind === 'json') && empty.some(each => each.name === name))
       return { ...type, meaning: 'no-values' }
     return isSameType(type, TIMESTAMP) && instants.some(each => each.name === name) ? INSTANT : type
   }
-  const columns = query.columns.map(column => ({ ...column, type: typeOf(column), isField: true }))
+  const columns = query.columns.map(column => ({
+    ...column,
+    type: typeOf(column),
+    isField: true,
+    isImplicit: implicit.some(({ name }) => name === column.name),
+  }))
   return { ...query, columns, plan: convertedPlan(query, columns, value => value) }
 }
 

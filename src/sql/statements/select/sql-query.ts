@@ -251,11 +251,6 @@ export class SqlQuery implements ComputedSource {
     return query
   }
 
-  /** The query for a write with `mergeSchema`. A DataFrame regains the columns that an earlier action left out. */
-  async forMergedSchema(_action: ActionContext): Promise<SqlQuery> {
-    return this
-  }
-
   /** The same query, not bound yet, for tables that are read through these sources. */
   protected async unbound(_texts: TextSources, _action: ActionContext): Promise<SqlQuery> {
     const { tables, environment, workers, store } = this.#spec

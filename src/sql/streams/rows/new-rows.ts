@@ -4,6 +4,7 @@ import type { Dataset } from '../../../rdd/dataset/dataset.ts'
 import { addBatchPaths } from '../../../rdd/dataset/job-subjects.ts'
 import { RDD } from '../../../rdd/dataset/rdd.ts'
 import { shownKey } from '../../../rdd/engine/builtins/key-builtins.ts'
+import { implicitColumns } from '../../../rdd/lineage/implicit-columns.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { steps, VALUES } from '../../../rdd/lineage/builders.ts'
 import { repartition } from '../../../rdd/lineage/operators/partitions.ts'
@@ -128,6 +129,7 @@ class NewRows<Row extends object> implements StreamSource<{ batch: RowBatch<Row>
     const workerCount = countOf(await workers({ runsJobs: true, options: { signal } }))
     const stored = { environment, lineage: steps(batch.pairs, 'newRows', [VALUES]) }
     const spread = repartition(stored, Math.min(size, Math.max(1, workerCount)))
+    spread.marks.implicitColumns = implicitColumns(this.#source.lineage)
     const rows = new RDD<Row>(environment, spread, this.#source.typeSources)
     const postpone = (): boolean => {
       const isPostponed = environment.runner.failing.takePostponement(checkpointOf(this.#settings.path))

@@ -6,6 +6,7 @@ import { shownKey } from '../../../rdd/engine/builtins/key-builtins.ts'
 import type { Summary } from '../../../rdd/engine/builtins/result-builtins.ts'
 import { SchemaInferrer, type Inference, type RowSchema } from '../../../rdd/io/formats/schema/row-schema.ts'
 import { origin, steps } from '../../../rdd/lineage/builders.ts'
+import { implicitColumns } from '../../../rdd/lineage/implicit-columns.ts'
 import { ancestry, builtin, type Lineage, type Probe } from '../../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../../rdd/lineage/user-code.ts'
 import { FAULTS_SHOWN_MAX, type ResultRules } from '../../../rdd/plan/result-rules.ts'
@@ -89,7 +90,12 @@ export async function soundRows(
     misspelt: [],
     unquoted: [],
     asText: [],
-    table: table && JSON.stringify(checkedTable(table, destination, declared, columns === undefined)),
+    table:
+      table &&
+      JSON.stringify({
+        ...checkedTable(table, destination, declared, columns === undefined),
+        implicit: implicitColumns(dataset.lineage),
+      } satisfies CheckedTable),
   }
   using stack = new DisposableStack()
   const compute = async (groups: Lineage): Promise<Part> => {

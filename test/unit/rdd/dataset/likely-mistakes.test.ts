@@ -39,25 +39,3 @@ test('key functions and reducers get no warning', async () => {
   })
   expect(warnings).toEqual([])
 })
-
-const FORMATS = [
-  ['parquet', 'saveAsParquet', {}],
-  ['csv', 'saveAsCsv', { header: true }],
-  ['jsonLines', 'saveAsJsonLines', {}],
-] as const
-
-test.each(FORMATS)('%s() warns once of the partition columns that it omits', async (source, save, given) => {
-  const read = (path: string, options: object = {}): Promise<string[]> =>
-    warningsOf(async mesh => {
-      const rows = mesh.parallelize([{ n: 1, shop: 'a', day: 'x' }], 1)
-      await rows[save]('/env=test/sales', { ...given, partitionBy: ['shop', 'day'] })
-      const saved = mesh[source](`/env=test/sales${path}`, { ...given, ...options })
-      expect([await saved.count(), await saved.count()]).toEqual([1, 1])
-    })
-  expect(await read('')).toEqual([expect.stringMatching(/: "shop", "day"\. .*folderColumns: true/)])
-  expect(await read('/shop=a')).toEqual([expect.stringMatching(new RegExp(`^${source}\\(\\).*: "day"\\.`))])
-  expect(await read('/shop=*/day=x')).toEqual([])
-  expect(await read('', { folderColumns: true })).toEqual([])
-  expect(await read('', { folderColumns: false })).toEqual([])
-  if (source === 'parquet') expect(await read('', { columns: ['n'] })).toEqual([])
-})

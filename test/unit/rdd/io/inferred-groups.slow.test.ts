@@ -42,7 +42,7 @@ async function saved(parts: object[][], options: object, change = (row: object) 
       )
       .map(change)
       .saveAsParquet('/out', options)
-    return await mesh.parquet('/out').collect()
+    return await mesh.parquet('/out', { folderColumns: false }).collect()
   } catch (error) {
     return /column "\w" is/.test(String(error)) ? 'a value does not fit' : Promise.reject(error)
   } finally {

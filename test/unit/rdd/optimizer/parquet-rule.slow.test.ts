@@ -30,7 +30,10 @@ async function read(mesh: Mesh, path: string, use, options: ParquetOptions = {})
     prune = ({ fields, condition }) => source.prune({ selection: fields && { fields }, condition })
     return { ...plan, nodes: plan.nodes.with(0, prune(use)) }
   })
-  const partitions = await mesh.parquet(path, options).glom().collect()
+  const partitions = await mesh
+    .parquet(path, { folderColumns: false, ...options })
+    .glom()
+    .collect()
   spy.mockRestore()
   return { partitions, rows: partitions.flat(), pruning: prune!(use).pruning, prune: prune! }
 }
@@ -102,7 +105,7 @@ describe('plain files', () => {
     const use = { fields: ['id'], condition: equals('id', 1) }
     const { rows, pruning } = await read(mesh, '/f', use, { ignoreCorruptFiles: true })
     expect(pruning).toBeUndefined()
-    expect(rows).toEqual(await mesh.parquet('/f').collect())
+    expect(rows).toEqual(await mesh.parquet('/f', { folderColumns: false }).collect())
   })
 })
 

@@ -76,6 +76,19 @@ describe.runIf(testsPostgres)('saveToPostgres', () => {
       ])
   })
 
+  test('a folder column that the table lacks is left out', async () => {
+    await run('create table visits (id int, day text)')
+    const mesh = localMesh()
+    await mesh
+      .parallelize([{ id: 1, city: 'Oslo', day: 'mon' }])
+      .saveAsParquet('/in', { partitionBy: ['city', 'day'] })
+    const saveWith = (options: object) =>
+      mesh.parquet<object>('/in', options).toDF().saveToPostgres(postgres().url, 'visits')
+    await expect(saveWith({ folderColumns: true })).rejects.toThrow(`no column 'city'`)
+    await saveWith({})
+    expect(await rowsOf('visits')).toEqual(['(1,mon)'])
+  })
+
   test('Temporal values go into dates and timestamps, and keep their text in text columns', async () => {
     await run(
       `set timezone = 'UTC'; create table temporal (day date, wall timestamp, at timestamptz, label text)`,

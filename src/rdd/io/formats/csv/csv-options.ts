@@ -39,8 +39,8 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
   multiLine?: boolean
   /**
    * Adds the partition columns in folder names to each row, as strings or null: `year` for `/sales/year=2025/a.csv`. It
-   * requires `header` or `columns`.
-   * @default false
+   * requires `header` or `columns`. If it is not set, a file's own column of that name stays.
+   * @default true, if rows are objects
    */
   folderColumns?: boolean
   /** Adds the path of each row's file, under this name or `filename`, as in SQL. Rows must be objects. @default false */

@@ -49,7 +49,7 @@ export function csvReader(options: CsvOptions, types: CommonTypes = [], evidence
     head.columns.checkDeclared()
     const warn = ([topic, message]: CsvWarning): void => input.warn(topic, message)
     if (input.start === 0) head.warnings().forEach(warn)
-    const { added, check } = pathColumns(input.path, options)
+    const { added, check } = pathColumns(input.path, options, head.names)
     check(name => head.names?.includes(name) === true)
     const maker = new CsvRows(head, options, added, warn, input.pruning?.fields)
     const isLast = input.end === input.sizeBytes && input.isTruncated !== true

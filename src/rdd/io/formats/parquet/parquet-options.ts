@@ -7,8 +7,8 @@ export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions 
   columns?: readonly string[]
   /**
    * Adds the partition columns in folder names to each row, as strings or null: `year` for
-   * `/sales/year=2025/a.parquet`. Without this option or `columns`, a warning names the columns that are omitted.
-   * @default false
+   * `/sales/year=2025/a.parquet`. If it is not set, a file's own column of that name stays, and `columns` must list them.
+   * @default true
    */
   folderColumns?: boolean
   /** The version to read, if the path is a Delta table. @default the latest */

@@ -3,7 +3,7 @@ import { badContent } from '../../../../base/content/bad-content.ts'
 import { rowSelection } from '../../../../rows/selection.ts'
 import type { FieldStatistics } from '../../../plan/inputs/may-match.ts'
 import type { FileInput } from '../file-input.ts'
-import { folderColumns } from '../folder-columns.ts'
+import { addedFolders, type PathOptions } from '../folder-columns.ts'
 import { readDeletedRows } from './deleted-rows.ts'
 import type { GroupReading } from './group-columns.ts'
 import { groupStatistics } from './group-statistics.ts'
@@ -32,12 +32,18 @@ export interface RowLayout extends Pick<GroupReading, 'columns' | 'unread'> {
 }
 
 /** The rows of a plain file have its own columns, and those of its folders. @throws BAD_CONTENT for a missing column */
-export function plainLayout({ input, metadata, root }: OpenedFile, options: ParquetOptions): RowLayout {
+export function plainLayout(
+  { input, metadata, root }: OpenedFile,
+  options: ParquetOptions & PathOptions,
+): RowLayout {
   const selection = rowSelection(input.pruning)
   const isUsed = (name: string): boolean => selection?.fields.includes(name) ?? true
   const names = root.children.map(({ element }) => element.name)
-  const ofFolders = options.folderColumns === true ? folderColumns(input.path) : {}
-  const constants = Object.entries(ofFolders).filter(([name]) => isUsed(name))
+  const isWanted = (name: string): boolean =>
+    options.isImplicit !== true || options.columns?.includes(name) !== false
+  const added = Object.entries(addedFolders(input.path, options, names)).filter(([name]) => isWanted(name))
+  const ofFolders = Object.fromEntries(added)
+  const constants = added.filter(([name]) => isUsed(name))
   const wanted = options.columns?.filter(name => !Object.hasOwn(ofFolders, name))
   const missing = wanted?.find(name => !names.includes(name))
   if (missing !== undefined && metadata.num_rows > 0n)

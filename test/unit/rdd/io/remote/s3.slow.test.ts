@@ -350,7 +350,10 @@ describe.runIf(hasS3)('S3', () => {
         .sql(`select n::int as n, day from '${bucket}/parquet'`)
         .saveAsCsv(`${bucket}/csv`, { partitionBy: 'day' })
       const odd = mesh.csv(`${bucket}/csv/day=d1`, { header: true })
-      expect(await odd.collect()).toEqual([{ n: '1' }, { n: '3' }])
+      expect(await odd.collect()).toEqual([
+        { n: '1', day: 'd1' },
+        { n: '3', day: 'd1' },
+      ])
       await rows.checkpoint(`${bucket}/objects`)
       expect(await rows.collect()).toEqual(ROWS)
       expect(await s3.uploads(bucket)).toEqual([])
