@@ -122,22 +122,26 @@ export function applyNotation(column: InferredColumn, notation: Exclude<Notation
  */
 export function applyNotations(
   seen: ReadonlyMap<InferredColumn, Classes>,
-  notations: Notations,
+  all: Notations,
+  format: 'csv' | 'json',
   warnings: InferenceWarnings,
 ): InferredColumn[] {
   const { syntax } = warnings
+  // JSON has numbers of its own, but no dates.
+  const isOfDates = (each: Notation): boolean => (each.kind === 'ambiguous' ? each.of : each.kind) === 'date'
+  const notations = new Map(all.entries().filter(([, each]) => format === 'csv' || isOfDates(each)))
   return [...Map.groupBy(seen.keys(), ({ column }) => folded(column)).values()].flatMap(alike => {
     const found = alike.flatMap(column => notations.get(column) ?? [])
     const doubtful = alike.find(column => notations.get(column)?.kind === 'ambiguous')
     const ambiguity = found.find(each => each.kind === 'ambiguous')
     if (doubtful !== undefined && ambiguity !== undefined) {
-      const advice = ambiguityAdvice(ambiguity, 'csv', syntax)
+      const advice = ambiguityAdvice(ambiguity, format, syntax)
       for (const column of alike) column.type = { ...VARCHAR, ambiguous: { column: column.column, advice } }
       warnings.add(
         doubtful,
         ambiguity.example,
         name =>
-          `read as text, because ${advice}. ${syntax.options({ types: { [name]: 'VARCHAR' } })} keeps the text`,
+          `read as text, because ${advice}. ${syntax.options(format === 'csv' ? { types: { [name]: 'VARCHAR' } } : { schema: {} })} keeps the text`,
       )
       return alike
     }

@@ -75,7 +75,9 @@ export async function verifyTypes(
   ])
   await declared?.classify()
   const notable = new Map(
-    seen.entries().filter(([{ type }, classes]) => given !== undefined && mayHaveNotation(type, classes)),
+    seen
+      .entries()
+      .filter(([inferred, classes]) => given !== undefined && mayHaveNotation(inferred, classes, format)),
   )
   const notations = await notationsOf(
     new Map([...notable, ...(declared?.notable(format) ?? [])]),
@@ -83,7 +85,7 @@ export async function verifyTypes(
     database,
   )
   await declared?.applyNotations(notations, format, syntax)
-  const changed = applyNotations(notable, notations, warnings)
+  const changed = applyNotations(notable, notations, format, warnings)
   for (const [inferred, classes] of await classesOf(changed, classify, database)) seen.set(inferred, classes)
   const typed = new Map(seen.entries().filter(([inferred]) => !isText(inferred)))
   const demoted: InferredColumn[] = []
@@ -112,8 +114,14 @@ export async function verifyTypes(
   return [...rounding, ...warnings.messages()]
 }
 
-/** The sniffer takes a time without seconds for a timestamp, but only a format reads its zone. */
-function mayHaveNotation(type: DataType, classes: Classes): boolean {
+function mayHaveNotation(
+  { type, path }: InferredColumn,
+  classes: Classes,
+  format: Verification['format'],
+): boolean {
+  // Tasks parse only whole columns by a format.
+  if (format === 'json') return type.kind === 'text' && path.length === 0
+  // The sniffer takes a time without seconds for a timestamp, but only a format reads its zone.
   return type.kind === 'text' || type.kind === 'float' || (isAnyTimestamp(type) && classes.has(`${CHANGED}`))
 }
 

@@ -97,13 +97,15 @@ function hasAny({ passed }: ReaderOptions, names: readonly string[]): boolean {
 /** Widens each type that would change a value of the sample. @returns warnings */
 function verifyLeaves(
   inferred: readonly InferredColumn[],
-  { database, options: { passed, syntax, isLenient, sampleRows } }: InspectionContext,
+  { database, options }: InspectionContext,
 ): Promise<string[]> {
+  const { passed, syntax, isLenient, sampleRows } = options
+  const given = hasAny(options, [...DATE_OPTIONS, ...TIMESTAMP_OPTIONS]) ? undefined : {}
   // JSON has one spelling for each of these, so the sample cannot contradict them.
   const isCertain = ({ type }: InferredColumn): boolean =>
     type.kind === 'boolean' || (isSameType(type, BIGINT) && !passed.has('convert_strings_to_integers'))
   const uncertain = inferred.filter(leaf => !isCertain(leaf))
-  return verifyTypes(uncertain, { format: 'json', database, syntax, isLenient, sampleRows })
+  return verifyTypes(uncertain, { format: 'json', database, syntax, isLenient, sampleRows, given })
 }
 
 /** Under `dateformat` and `timestampformat`, columns get checks, and nested leaves get warnings. */

@@ -116,7 +116,7 @@ test('dates in CSV and JSON are parsed with the detected format', async () => {
   const day = new Date('2024-03-13')
   expect(await read(['day,n\n13/03/2024,1\n'])).toEqual([{ day, n: 1 }])
   expect(await read(['{"a":"2024-03-13","b":"2024-03-13T00:00:00Z","c":"13-03-2024"}\n'])).toEqual([
-    { a: day, b: day, c: '13-03-2024' },
+    { a: day, b: day, c: day },
   ])
 })
 
