@@ -49,7 +49,8 @@ describe('folder columns', () => {
     '%s() returns them as strings, but keeps the own columns of a file',
     async (source, save, given) => {
       const local = localWith()
-      const read = (path: string, options: object = {}) => local[source]<any>(path, { ...given, ...options })
+      const read = (path: string, options: object = {}) =>
+        local[source]<Record<string, unknown>>(path, { ...given, ...options })
       await local.parallelize([{ id: 'a', year: 2025 }], 1)[save]('/in', { ...given, partitionBy: ['year'] })
       expect(await read('/in').collect()).toEqual([{ id: 'a', year: '2025' }])
       expect(

@@ -84,8 +84,9 @@ describe('dates in JSON', () => {
 
   test.each([
     ['{"a":"2024-01-02","b":"2024-01-02T10:00:00Z"}\n', 'DATE|TIMESTAMP', '2024-01-02|2024-01-02 10:00:00'],
-    ['{"a":"22-01-2024"}\n', 'VARCHAR', '22-01-2024'],
-  ])('are inferred as dates only in ISO 8601 format: %j', async (content, types, row) => {
+    ['{"a":"22-01-2024"}\n', 'DATE', '2024-01-22'],
+    ['{"a":["22-01-2024"]}\n', 'VARCHAR[]', '[22-01-2024]'],
+  ])('are inferred as dates, but nested ones only in ISO 8601 format: %j', async (content, types, row) => {
     expect(await ask(content)).toMatchObject({ types, rows: [row] })
   })
 })
