@@ -1,6 +1,6 @@
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { totalLabel } from '../../untidy/classifier.ts'
-import { readIsoDate } from './csv-dates.ts'
+import { hasIsoForm } from './csv-dates.ts'
 import {
   ambiguityText,
   givenEvidence,
@@ -76,8 +76,7 @@ export class CsvColumns {
     this.#samples = columnSamples(sample, options)
     const columns = this.#samples.map(({ key, values }, index) => {
       const named = namedType(options, key, index) ?? (isInferring(options) ? undefined : 'string')
-      const isIso = values.every(value => readIsoDate(value) !== undefined)
-      return { values: isIso ? [] : values, declared: named && DECLARED[named] }
+      return { values: values.every(hasIsoForm) ? [] : values, declared: named && DECLARED[named] }
     })
     const delimiter = columns.length > 1 ? sample.delimiter : undefined
     this.sampled = { columns, delimiter, isSaved: isSavedFile(sample.path) }

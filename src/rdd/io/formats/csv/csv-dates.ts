@@ -26,6 +26,10 @@ const FIELDS: Readonly<Record<string, string>> = {
   z: '(?<zone>Z|[+-]\\d\\d(?::?\\d\\d)?)',
 }
 
+export function hasIsoForm(text: string): boolean {
+  return ISO.test(text)
+}
+
 /** Parses ISO 8601. Times without a zone are UTC, regardless of the local time zone. */
 export function readIsoDate(text: string): Date | undefined {
   const isUsual = USUAL_ISO.test(text)
