@@ -3,6 +3,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import { refuseAmbiguousTexts } from '../../meanings/ambiguous-texts.ts'
 import { averageDatesAsTimestamps } from '../../meanings/averaged-dates.ts'
+import { orderInstantsBesideNanoseconds } from '../../meanings/beside-nanoseconds.ts'
 import { sumBignumsAsLists } from '../../meanings/bignum-sums.ts'
 import { CommonNumbers } from '../../meanings/common-numbers.ts'
 import { ComparedColumns, withCheck } from '../../meanings/compared-columns.ts'
@@ -54,6 +55,7 @@ export const BEFORE_BINDING: readonly BindingPass[] = [
   useTwinsInTry,
   // These ask DuckDB for types, so all else must bind by now.
   refuseAmbiguousTexts,
+  orderInstantsBesideNanoseconds,
   convertLists,
   averageDatesAsTimestamps,
   ({ tree, binder }) => respellDescribedTypes(tree, binder),
