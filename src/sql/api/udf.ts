@@ -20,6 +20,7 @@ export interface UdfOptions<CallsOnNull extends boolean = boolean> {
   /**
    * Whether equal arguments may give different results. A volatile function runs in a single task, and all readers of
    * its step see the same values. Pass true if it takes ids from a package, and false if it reads the clock only to log.
+   * With false, rows with equal text may share a call even if it uses a package.
    * @default whether its source names `Math.random`, the clock or the like
    */
   volatile?: boolean

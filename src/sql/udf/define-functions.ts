@@ -83,7 +83,7 @@ function vectorFunction(
     hasUniqueKeys: true,
   })
   /** Whether rows with equal text may share a call. Undefined until that has been tested. */
-  let sharesCalls = udf.isVolatile ? false : undefined
+  let sharesCalls = udf.isVolatile || udf.callsEachRow ? false : undefined
 
   /** Calls the function for each row, and adds the encoded results to `leaves`. */
   function computeResults(columns: unknown[][], count: number, strings?: ResultStrings): void {
@@ -131,8 +131,8 @@ function vectorFunction(
   }
 
   /**
-   * Calls the function twice on one argument, because its source does not show that it takes ids from a package or a
-   * counter. Undefined if all results are empty, which proves nothing.
+   * Calls the function twice on one argument, because its source does not show that it takes ids from a counter.
+   * Undefined if all results are empty, which proves nothing.
    */
   function isRepeatable(texts: Vector, rows: number[]): boolean | undefined {
     for (const row of rows) {

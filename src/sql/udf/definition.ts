@@ -8,6 +8,8 @@ export interface UdfDefinition {
   callsOnNull: boolean
   /** Equal arguments may give different results. Unless the user has declared it, the query that captures it decides. */
   isVolatile?: boolean | undefined
+  /** Rows with equal arguments share no call, because it uses code of which nothing shows whether it is volatile. */
+  callsEachRow?: true
   /** The type in which it gets 64-bit integers, if the user has chosen one. */
   integers?: 'bigint' | 'number' | undefined
   /** Its expressions that are mistakes for some types of arguments. */

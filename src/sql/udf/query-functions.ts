@@ -9,7 +9,7 @@ import { Accumulator } from '../../rdd/shared/accumulator.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { calledIn } from '../parser/tokens.ts'
 import type { UdfDefinition } from './definition.ts'
-import { seemsVolatile } from './volatility.ts'
+import { seemsVolatile, usesUnseenCode } from './volatility.ts'
 
 /** By folded name. */
 type Definitions = ReadonlyMap<string, UdfDefinition>
@@ -55,6 +55,7 @@ export class QueryFunctions {
           returns,
           callsOnNull,
           isVolatile,
+          ...(declared === undefined && usesUnseenCode(closure.bytes) && { callsEachRow: true }),
           ...(site !== undefined && { site }),
           ...(integers && { integers }),
           fn: closure,

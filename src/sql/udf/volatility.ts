@@ -24,6 +24,11 @@ export function seemsVolatile(closure: Uint8Array): boolean {
   return capturesVolatile([root, nodes]) || syntax === undefined || namesVolatile(syntax)
 }
 
+/** Whether a serialized closure uses a package, or a value that workers get by running a module. */
+export function usesUnseenCode(closure: Uint8Array): boolean {
+  return decodeClosure(closure).nodes.some(({ kind }) => kind === 'package' || kind === 'imported')
+}
+
 /** In a closure's graph, each global, built-in or imported value has a `path`. */
 function capturesVolatile(part: unknown): boolean {
   if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return false

@@ -275,6 +275,7 @@ export const fragmentFunction = z.object({
   callsOnNull: z.boolean(),
   /** Its source reads a clock or draws random numbers. */
   isVolatile: z.boolean(),
+  callsEachRow: z.literal(true).exactOptional(),
   /** The task is a trial: in place of rows, it returns whether these functions are costly. */
   isTimed: z.literal(true).exactOptional(),
   integers: z.enum(['bigint', 'number']).exactOptional(),

@@ -1,4 +1,5 @@
 import { randomUUID as newUuid } from 'node:crypto'
+import lodash from 'lodash'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { array, createLocal, sql, udf, when } from '../../../../src/index.ts'
 
@@ -142,6 +143,23 @@ describe('a volatile call', () => {
   test('runs for each element in the callback of a list', async () => {
     expect(await callsOf(shops.select(e => ({ all: array(e.shop, 2, 3).map(() => draw()) })))).toBe(60)
   })
+})
+
+test('equal texts share no call of a function that uses a package, unless it is declared not volatile', async () => {
+  // Two trial calls agree.
+  let calls = 0
+  const counted = (word: string): string => `${lodash.upperCase(word)}${++calls > 1000 ? '!' : ''}`
+  const late = (options = {}) =>
+    mesh
+      .sql(`select bool_or(f('a') = 'A!') as late from range(5000)`, {
+        functions: { f: udf('VARCHAR', counted, options) },
+      })
+      .first()
+  expect(await late()).toEqual({ late: true })
+  expect(await late({ volatile: false })).toEqual({ late: false })
+  const functions = { f: udf('VARCHAR', counted) }
+  const plan = await mesh.sql(`select f(note) from '/sales'`, { functions, tuning: DISTRIBUTED }).explain()
+  expect(plan).not.toContain('because it calls f()')
 })
 
 test('volatility is detected from code, or declared', async () => {
