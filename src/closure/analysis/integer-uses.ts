@@ -15,7 +15,7 @@ export interface IntegerUse {
 export class IntegerUses {
   readonly #comparisons = new Map<Site, [Values, Values]>()
   readonly #divisions = new Map<Site, { operands: Values; frame: Frame }>()
-  /** The terms of each sum, difference and product, whose type it has. */
+  /** The terms of each sum, difference, product and remainder, whose type it has. */
   readonly #sums = new Map<Site, Values>()
   /** The code asks for their type, so it is prepared for more than one. */
   readonly #tested = new Set<Value>()
@@ -27,7 +27,7 @@ export class IntegerUses {
   }
 
   apply(node: BinaryExpression, frame: Frame, lefts: Values, rights: Values): void {
-    if (!/^(?:[-+*/]|[=!]==)$/.test(node.operator)) return
+    if (!/^(?:[-+*/%]|[=!]==)$/.test(node.operator)) return
     const termsOf = (operand: AnyNode, values: Values): Values =>
       this.#sums.get(siteOf(operand, frame)) ?? values
     const [first, second] = [termsOf(node.left, lefts), termsOf(node.right, rights)]
@@ -47,7 +47,8 @@ export class IntegerUses {
     const originsOf = (values: Values): Origin[] | undefined =>
       values.some(value => value.kind === 'input' && this.#tested.has(value)) ? undefined : trace(values)
     const comparison = (own: Values, others: Values): IntegerUse[] => {
-      const bigints = originsOf(own) ?? []
+      // In `(n ?? 0) === 2` the default does not matter, but `(n ?? 0) === 0` may be a test for null.
+      const bigints = originsOf(own.filter(each => each.kind !== 'constant' || others.includes(each))) ?? []
       const numbers = originsOf(others.filter(({ kind }) => kind !== 'constant'))
       // No integer equals NaN or 0.5, so generic code may test for those.
       const constant = others

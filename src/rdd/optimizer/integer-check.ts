@@ -62,9 +62,8 @@ export async function checkIntegers(plan: Plan, files: FileResolver, abort: Abor
     }
   }
   for (const [id, { node, operators }] of nodes.entries()) {
-    const name = `${operatorName(node)}()${node.at === undefined ? '' : ` at ${node.at}`}`
     for (const [applied, operator] of operators.entries())
-      await check(operator, name, origin => placeBefore(origin, id, applied, nodes))
+      await check(operator, operatorName(node), origin => placeBefore(origin, id, applied, nodes))
   }
   const last = { id: nodes.length - 1, applied: nodes.at(-1)!.operators.length }
   await check(action, 'the action', ({ path }) => ({ ...last, path }))

@@ -1,3 +1,4 @@
+import { compileFunction } from 'node:vm'
 import { beforeAll, expect, test } from 'vitest'
 import { createLocal, udf, type SqlOptions, type Udf } from '../../../../src/sql/index.ts'
 
@@ -8,7 +9,7 @@ const mesh = createLocal({ onWarning() {} })
 /** The source of a program has no types to get in the way of its mistakes. */
 function run(program: string, planes: unknown = mesh.sql(PLANES)): Promise<unknown> {
   const constants = 'const two = 2, twins = new Set([2]), isTwin = n => n === 2'
-  return new Function('planes', 'mesh', `${constants}; return planes.${program}`)(planes, mesh)
+  return compileFunction(`${constants}; return planes.${program}`, ['planes'])(planes)
 }
 
 beforeAll(() => mesh.sql(PLANES).saveAsParquet('/planes'))
@@ -17,6 +18,8 @@ test.each([
   'filter(row => row.engines === 2).count()',
   'filter(({ engines }) => two !== engines).count({ optimize: false })',
   'filter(row => row.engines === -1).count()',
+  'filter(row => (row.engines ?? 0) === 2).count()',
+  'filter(row => row.seats % row.engines === 0).count()',
   'filter(row => row.engines === row.pilots).count()',
   'filter(row => [2, 4].includes(row.engines)).count()',
   'filter(row => twins.has(row.engines)).count()',
@@ -27,7 +30,9 @@ test.each([
   'map(row => ({ ...row, n: row.engines })).repartition(2).forEach(row => isTwin(row.n))',
   'keyBy(row => row.pilots).join(planes.keyBy(row => row.pilots)).filter(([, [a]]) => a.engines === 2).count()',
 ])('a bigint column is not compared with a number: %s', async program => {
-  await expect(run(program)).rejects.toThrow(/compares the bigints of ".*integers: 'number'/)
+  await expect(run(program)).rejects.toThrow(
+    /^the function of (?:the action|\w+(?: \(\S+\))?) compares the bigints of ".*integers: 'number'/,
+  )
 })
 
 test.each([
@@ -44,6 +49,7 @@ test.each([
 test.each([
   ['row.engines === 2n', true],
   ['row.engines == 2', true],
+  ['(row.engines ?? -1) === -1', false],
   ['row.pilots === 2', true],
   ['Number(row.engines) === 2', true],
   ['row.engines === row.doors[0]', true],
