@@ -59,6 +59,19 @@ export function dropsResult(fn: LineageFn): boolean {
   return calledForEffects.has(fn)
 }
 
+const setups = new WeakSet<LineageFn>()
+
+/** Like `operatorFn`, for a `setup`. Workers keep what it has captured for later jobs. */
+export function setupFn(parent: Operand, fn: UserFunction, operator: string): LineageFn {
+  const setup = operatorFn(parent, fn, operator)
+  setups.add(setup)
+  return setup
+}
+
+export function isSetup(fn: LineageFn): boolean {
+  return setups.has(fn)
+}
+
 function noted(fn: LineageFn, operator: string): LineageFn {
   if (operator.startsWith('forEach')) calledForEffects.add(fn)
   return fn

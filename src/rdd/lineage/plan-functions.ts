@@ -12,7 +12,7 @@ import type { ClassRegistry } from '../plan/class-registry.ts'
 import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
 import { FrozenClosure, type ClosureModules, type GroupModules } from './frozen-node.ts'
 import type { LineageAction, LineageCombine, LineageFn, LineageStep, UserFunction } from './lineage.ts'
-import { dropsResult, type CaptureEnvironment } from './operand.ts'
+import { dropsResult, isSetup, type CaptureEnvironment } from './operand.ts'
 
 /** By the bytes of a closure, which is all that a later plan has of it. */
 const modulesOf = new WeakMap<Uint8Array, ClosureModules>()
@@ -52,9 +52,11 @@ export class PlanFunctions {
     const { closures, modules } = this.#captureJob([...fresh.values()])
     const users = functions.flatMap(([fn]) => usersOf(fn))
     const used = new Set(users.flatMap(user => (dropsResult(user) ? [] : user.fn)))
-    checkLostChanges(
-      [...fresh.keys()].map((fn, i) => ({ closure: closures[i]!, dropsResult: !used.has(fn) })),
-    )
+    // A later job may read what a job with a `setup` has changed.
+    if (!users.some(isSetup))
+      checkLostChanges(
+        [...fresh.keys()].map((fn, i) => ({ closure: closures[i]!, dropsResult: !used.has(fn) })),
+      )
     for (const [i, fn] of [...fresh.keys()].entries()) {
       const captured = closures[i]!
       const { packages, shared } = captured

@@ -4,7 +4,7 @@ import { ASYNC_CALLS } from '../../config.ts'
 import { checkFunction, checkWholeNumber, invalid } from '../arguments.ts'
 import { steps } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
-import { operatorFn, type Operand } from '../operand.ts'
+import { operatorFn, setupFn, type Operand } from '../operand.ts'
 
 /** Operators that call asynchronous functions and external commands. */
 
@@ -123,7 +123,7 @@ export function mapBatches(
   const fns = [withPolicy(parent, operator, fn, options, concurrency)]
   if (setup !== undefined) {
     checkFunction(setup, operator, ' as its setup')
-    fns.push(operatorFn(parent, setup, operator))
+    fns.push(setupFn(parent, setup, operator))
   }
   checkWholeNumber(operator, 'batchSize', batchSize, 1)
   checkWholeNumber(operator, 'the concurrency', concurrency, 1)
