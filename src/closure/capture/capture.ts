@@ -57,17 +57,14 @@ export interface CaptureOptions {
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
 export function capture(value: unknown, options: CaptureOptions = {}): CapturedClosure {
-  return captureWithFunctions(value, options).closure
+  const { trace: _trace, ...closure } = captureTraced(value, options)
+  return closure
 }
 
-/** Like `capture`. `functions` are the program's functions and classes that were copied. */
-export function captureWithFunctions(
-  value: unknown,
-  options: CaptureOptions,
-): { closure: CapturedClosure; functions: readonly Function[] } {
-  const { trace, ...closure } = new Capturer(options).capture(value)
-  const [links] = linkClosures([trace])
-  return { closure: { ...closure, links }, functions: trace.functions }
+/** Like `capture`, and tells what was copied. */
+export function captureTraced(value: unknown, options: CaptureOptions): TracedClosure {
+  const closure = new Capturer(options).capture(value)
+  return { ...closure, links: linkClosures([closure.trace])[0] }
 }
 
 /** Returns a reference to a value that workers create themselves, so that it is not copied. */

@@ -33,6 +33,13 @@ export function captureDeclared(
   return { copy, sent }
 }
 
+/** A copy of a context's classes, to which one job can add others. */
+export function copyOfDeclared(classes: ReadonlyMap<Function, string>): Map<Function, string> {
+  const copy = new Map(classes)
+  sentClosures.set(copy, sentClosures.get(classes) ?? new Map())
+  return copy
+}
+
 /** What plans carry for each declared class. */
 export function declaredClosures({ classes }: CaptureOptions): ReadonlyMap<Function, TracedClosure> {
   return (classes && sentClosures.get(classes)) ?? new Map()

@@ -1,10 +1,11 @@
 import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { decodeClosure } from '../closure-codec.ts'
-import type { FunctionNode } from '../closure-graph.ts'
+import type { FunctionNode, Node } from '../closure-graph.ts'
 import { changedAfterYield } from './late-changes.ts'
 import { reusesObjects } from './object-reuse.ts'
 import { parseProgram } from './simple-syntax.ts'
+import { sitesOf } from './sites.ts'
 
 /** What the engine learns from the source of a closure and of the functions that it captures, without calling it. */
 
@@ -12,6 +13,7 @@ import { parseProgram } from './simple-syntax.ts'
 interface ObjectUse {
   mayReuse: boolean
   completesLate: boolean
+  classes: string[]
 }
 
 /** Each stage of a job may ask about the same closure again. */
@@ -27,17 +29,30 @@ export function completesAfterYield(closure: Uint8Array): boolean {
   return objectUseOf(closure).completesLate
 }
 
+/** The ids of the registered classes that it uses, whose code is not part of it. */
+export function registeredClassesOf(closure: Uint8Array): readonly string[] {
+  return objectUseOf(closure).classes
+}
+
 function objectUseOf(closure: Uint8Array): ObjectUse {
   return objectUses.getOrInsertComputed(closure, () => {
-    const program = programOf(closure)
-    const mayReuse = program === undefined || reusesObjects(program)
+    const nodes = nodesOf(closure)
+    const classes = nodes.flatMap(node => (node.kind === 'declared' ? node.id : []))
+    const program = programOf(nodes)
+    const mayReuse =
+      program === undefined ||
+      reusesObjects(program) ||
+      // A method may change an instance after its `yield`.
+      (classes.length > 0 && sitesOf(program).some(({ node }) => node.type === 'YieldExpression'))
     const completesLate = program !== undefined && mayReuse && changedAfterYield(program) !== undefined
-    return { mayReuse, completesLate }
+    return { mayReuse, completesLate, classes }
   })
 }
 
-function programOf(closure: Uint8Array): AnyNode | undefined {
-  const sources = functionsOf(closure).map(({ source, form }) => (form === 'method' ? `{${source}}` : source))
+function programOf(nodes: readonly Node[]): AnyNode | undefined {
+  const sources = nodes
+    .filter(node => node.kind === 'function')
+    .map(({ source, form }) => (form === 'method' ? `{${source}}` : source))
   return parseProgram(`[${sources.join(',')}]`)
 }
 
@@ -51,7 +66,10 @@ export function capturesObjects(closure: Uint8Array): boolean {
 }
 
 export function functionsOf(closure: Uint8Array): FunctionNode[] {
+  return nodesOf(closure).filter(node => node.kind === 'function')
+}
+
+function nodesOf(closure: Uint8Array): readonly Node[] {
   // Deserialization reports a damaged closure.
-  const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []
-  return nodes.filter(node => node.kind === 'function')
+  return orUndefined(() => decodeClosure(closure).nodes) ?? []
 }

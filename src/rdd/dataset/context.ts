@@ -179,9 +179,14 @@ export class DatasetContext {
    * await mesh.parallelize([1, 2, 3, 4, 5], 2).glom().collect() // → [ [ 1, 2 ], [ 3, 4, 5 ] ]
    */
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
+    const { classes, capture, defaultPartitions } = this.#environment
+    const rows = Array.isArray(data) ? data : [...data]
+    const encoded = (): Lineage => sources.parallelize(rows, numSlices ?? defaultPartitions)
     takeUndeclared()
-    const lineage = sources.parallelize(data, numSlices ?? this.#environment.defaultPartitions)
-    this.#variables.warnOfUndeclared(takeUndeclared())
+    let lineage = encoded()
+    let lost = takeUndeclared()
+    if (classes.addFound(lost, capture)) [lineage, lost] = [encoded(), takeUndeclared()]
+    this.#variables.warnOfUndeclared(lost.map(({ name }) => name))
     return this.#made(lineage, numSlices)
   }
 
@@ -371,7 +376,10 @@ export class DatasetContext {
    * await mesh.parallelize(['pear', 'fig']).map(item => prices.value.get(item)).collect() // → [ 4, 3 ]
    */
   broadcast<T>(value: T): Broadcast<T> {
-    return this.#variables.makeBroadcast(value, this.#environment.classes.ids)
+    const { classes, capture } = this.#environment
+    return this.#variables.makeBroadcast(value, encode =>
+      classes.withFound(capture, encode, ({ traces }) => traces),
+    )
   }
 
   /**
@@ -453,7 +461,8 @@ export class DatasetContext {
 
   /**
    * Registers classes, so that their instances keep their class when rows are shuffled, spilled, cached or collected.
-   * Instances of other classes become plain objects. An instance is rebuilt from its own enumerable fields, without
+   * Most classes need no call: Shoal registers those that use no package and change no shared state. Instances of other
+   * classes become plain objects, with a warning. An instance is rebuilt from its own enumerable fields, without
    * calling the constructor. All functions of a job share the class, so `instanceof` works everywhere. Register a class
    * before those whose methods use it.
    * @throws CLOSURE_REFUSED for a class with #private members, a subclass of a built-in such as Map, Array or Error, or

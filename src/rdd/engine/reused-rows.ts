@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { completesAfterYield, mayReuseObjects } from '../../closure/index.ts'
+import { completesAfterYield, mayReuseObjects, registeredClassesOf } from '../../closure/index.ts'
 import { copyRow } from '../../rows/index.ts'
 import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
 import { isAsyncIterable } from '../task/blocks/iterables.ts'
@@ -16,7 +16,14 @@ export type Held = 'rows' | 'keys'
 
 /** Whether a function that runs in this task, up to the end of the branch, may reuse objects. */
 export function mayReuseRows(plan: Plan, branch: Branch): boolean {
-  return closuresInTask(plan, branch).some(({ id }) => mayReuseObjects(plan.closures[id] ?? new Uint8Array()))
+  const closures = new Set(
+    closuresInTask(plan, branch).map(({ id }) => plan.closures[id] ?? new Uint8Array()),
+  )
+  // The loop also visits what it adds.
+  for (const closure of closures)
+    for (const each of plan.classes ?? [])
+      if (registeredClassesOf(closure).includes(each.id)) closures.add(each.closure)
+  return closures.values().some(mayReuseObjects)
 }
 
 export function holdsRows(step: Step): boolean {

@@ -71,7 +71,7 @@ export class WorkerVariables implements SharedPort {
     else if (warnings.length > 0) updates.push([WARNINGS_ID, warnings])
     // The program that submitted a detached job has counted these beforehand.
     if (this.drops.length > 0 && this.#hasRequester) updates.push([DROPS_ID, this.drops.splice(0)])
-    const undeclared = takeUndeclared()
+    const undeclared = takeUndeclared().map(({ name }) => name)
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     if (calls !== undefined && this.#hasRequester) updates.push([CALL_TIMES_ID, calls])
     const tallies = this.tallies.ofAttempt.splice(0)

@@ -21,7 +21,7 @@ const warned = new WeakMap<CaptureEnvironment['capture'], Set<string>>()
 let serials = 0
 
 type UserFn = Extract<LineageFn, { kind: 'user' }>
-type Environment = CaptureEnvironment & { classes: Pick<ClassRegistry, 'packages' | 'needsModules'> }
+type Environment = CaptureEnvironment & { classes: ClassRegistry }
 
 /**
  * Captures the user functions of one action, for `freeze` and for SQL's user-defined functions. Each is serialized
@@ -81,8 +81,21 @@ export class PlanFunctions {
     modules: GroupModules | undefined
   } {
     const { capture, classes } = this.#environment
-    const job = captureJob(functions, capture, classes.packages)
+    const captureWith = (ids: ReadonlyMap<Function, string>): ReturnType<typeof captureJob> => {
+      if (ids === classes.ids) return captureJob(functions, capture, classes.packages)
+      const fresh = functions.map(({ fn, options }) => ({ fn, options: { ...options, classes: ids } }))
+      return captureJob(fresh, { ...capture, classes: ids }, classes.packages)
+    }
+    const tracesOf = ({ closures }: { closures: TracedClosure[] }) => closures.map(({ trace }) => trace)
+    // No instance leaves a udf, and its planner must see all its code.
+    const isOfRows = functions.some(({ options }) => options.operator !== 'udf')
+    const job = isOfRows ? classes.withFound(capture, captureWith, tracesOf) : captureWith(classes.ids)
     const warn = warnOnce(this.#environment)
+    for (const { name } of isOfRows ? classes.foundBefore(job.closures) : [])
+      warn(
+        `this job has its own copy of the class ${name}, so instanceof fails for earlier rows ` +
+          `and broadcasts; call mesh.registerClass(${name}) first`,
+      )
     for (const warning of [...job.warnings, ...broadcastClassWarnings(job, capture)]) warn(warning)
     return { closures: job.closures, modules: job.modules && { ...job.modules, serial: ++serials } }
   }

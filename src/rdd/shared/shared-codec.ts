@@ -2,12 +2,14 @@ import v8 from 'node:v8'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
-  captureWithFunctions,
+  captureTraced,
   encodeClosure,
   isPlainData,
   packagesInBytes,
   deserializeValue,
   type CaptureOptions,
+  type CaptureTrace,
+  type TracedClosure,
 } from '../../closure/index.ts'
 
 /**
@@ -33,26 +35,30 @@ export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
   return encodeShared(value, options).bytes
 }
 
-/** Like `encodeValue`. `isPlain` says that the value has no code, and that reading it never changes it. */
-export function encodeShared(
-  value: unknown,
-  options: ValueOptions,
-): { bytes: Uint8Array; isPlain: boolean; functions: readonly Function[] } {
+export interface EncodedValue {
+  bytes: Uint8Array
+  /** The value has no code, and reading it never changes it. */
+  isPlain: boolean
+  traces: CaptureTrace[]
+}
+
+/** Like `encodeValue`. */
+export function encodeShared(value: unknown, options: ValueOptions): EncodedValue {
   let hasState = false
   // A global or sticky pattern remembers where it has matched.
   const isData = isPlainData(value, pattern => (hasState ||= pattern.global || pattern.sticky))
   // V8's serializer refuses `Temporal` values, and deep ones because it is recursive. The closure serializer takes both.
   const plain = isData ? orUndefined(() => v8.serialize(value)) : undefined
   const graph = plain === undefined ? graphOf(value, options) : undefined
-  const bytes = plain ?? encodeClosure(graph!.closure)
+  const bytes = plain ?? encodeClosure(graph!)
   if (bytes.byteLength > options.maxBytes) {
     throw refused(options, `it takes ${bytes.byteLength} bytes, and ${options.maxBytes} are the most`)
   }
   const whole = new Uint8Array(bytes.byteLength + 1)
   whole[0] = plain === undefined ? GRAPH : PLAIN
   whole.set(bytes, 1)
-  if (graph !== undefined) packagesInBytes.set(whole, graph.closure.packages)
-  return { bytes: whole, isPlain: isData && !hasState, functions: graph?.functions ?? [] }
+  if (graph !== undefined) packagesInBytes.set(whole, graph.packages)
+  return { bytes: whole, isPlain: isData && !hasState, traces: graph ? [graph.trace] : [] }
 }
 
 /** Returns a deep copy that shares no memory with `bytes`. @throws BAD_MESSAGE unless `encodeValue` wrote them */
@@ -64,11 +70,11 @@ export function decodeValue(bytes: Uint8Array): unknown {
   throw new ShoalError('BAD_MESSAGE', { type: 'shared value', reason: `a value of kind ${bytes[0]}` })
 }
 
-function graphOf(value: unknown, options: ValueOptions): ReturnType<typeof captureWithFunctions> {
+function graphOf(value: unknown, options: ValueOptions): TracedClosure {
   // A refusal adds the parentheses itself.
   const operator = options.operator.replace(/\(\)$/, '')
-  const captured = captureWithFunctions(value, { ...options, operator, maxNodes: Infinity })
-  if (captured.closure.shared.length > 0) {
+  const captured = captureTraced(value, { ...options, operator, maxNodes: Infinity })
+  if (captured.shared.length > 0) {
     throw refused(options, 'it refers to another broadcast or accumulator; capture both in the function')
   }
   return captured

@@ -24,7 +24,7 @@ import {
   VARIABLES_READ_ID,
   WARNINGS_ID,
 } from './task-warnings.ts'
-import { decodeValue, encodeShared } from './shared-codec.ts'
+import { decodeValue, encodeShared, type EncodedValue } from './shared-codec.ts'
 import { ACCUMULATOR, BROADCAST } from './shared-config.ts'
 
 /** The job runner's access to the requester's shared variables. */
@@ -89,16 +89,28 @@ export class SharedVariables implements SharedAtRequester {
     this.#onWarning = options.onWarning ?? (() => {})
   }
 
-  /** @param classes Those that were declared, with their ids. */
-  makeBroadcast<T>(value: T, classes: ReadonlyMap<Function, string> = new Map()): Broadcast<T> {
+  /** @param withClasses Calls `encode` with the registered classes and their ids. */
+  makeBroadcast<T>(
+    value: T,
+    withClasses = (encode: (classes: ReadonlyMap<Function, string>) => EncodedValue) => encode(new Map()),
+  ): Broadcast<T> {
     const globals = this.#globals
-    const encoded = encodeShared(value, {
-      operator: 'broadcast()',
-      maxBytes: BROADCAST.valueBytesMax,
-      classes,
-      ...(globals !== undefined && { globals }),
+    const { traces, ...encoded } = withClasses(classes =>
+      encodeShared(value, {
+        operator: 'broadcast()',
+        maxBytes: BROADCAST.valueBytesMax,
+        classes,
+        ...(globals !== undefined && { globals }),
+      }),
+    )
+    const functions = traces.flatMap(trace => trace.functions)
+    const broadcast = new Broadcast({
+      id: this.#id(),
+      value,
+      ...encoded,
+      functions,
+      owner: { drop: this.#drop },
     })
-    const broadcast = new Broadcast({ id: this.#id(), value, ...encoded, owner: { drop: this.#drop } })
     this.#broadcasts.set(broadcast.id, broadcast)
     return broadcast
   }

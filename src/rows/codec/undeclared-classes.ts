@@ -7,8 +7,8 @@ export function recordUndeclared(prototype: object): void {
   if (seen.size < SEEN_MAX) seen.add(prototype)
 }
 
-/** Returns and clears the names of the recorded classes. */
-export function takeUndeclared(): string[] {
+/** Returns and clears the recorded classes. */
+export function takeUndeclared(): Function[] {
   const types: unknown[] = Array.from(
     seen,
     prototype => Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value,
@@ -17,7 +17,7 @@ export function takeUndeclared(): string[] {
   // Object and built-in errors keep their type, even from another realm.
   return types.flatMap(type =>
     typeof type === 'function' && !Function.prototype.toString.call(type).endsWith('[native code] }')
-      ? [type.name]
+      ? [type]
       : [],
   )
 }

@@ -3,7 +3,7 @@ import { createLocal, type ShoalContext } from '../../../src/index.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
 import { installRegistryPackages } from '../../support/closure/registry-packages.ts'
 
-/** A broadcast has its own copy of a class, unless the class was registered first. */
+/** A broadcast has its own copy of a class that is neither self-contained nor registered first. */
 
 const folder = new PackageFolder()
 installRegistryPackages(folder)
@@ -12,11 +12,14 @@ afterAll(() => folder[Symbol.dispose]())
 let programs = 0
 
 /** @param text Defines `task` after the broadcast `b` of a `Money`. */
-async function run(text: string, { top = '', isRegistered = false } = {}) {
+async function run(
+  text: string,
+  { top = '', isRegistered = false, state = 'static made = 0; serial = Money.made++' } = {},
+) {
   const { make } = await folder.program<{ make: (mesh: ShoalContext) => () => unknown }>(
     `program-${++programs}.mjs`,
     `import { nameOf, register } from 'rules'
-    class Money { cents = 5 }
+    class Money { cents = 5; ${state} }
     ${top}
     export function make(mesh) {
       ${isRegistered ? 'mesh.registerClass(Money)' : ''}
@@ -44,11 +47,12 @@ test.each([
 ])('a copy that shows in %s causes a warning, whose remedy works', async (_, text) => {
   expect((await run(text)).warnings).toEqual([expect.stringMatching(REMEDY)])
   expect(await run(text, { isRegistered: true })).toEqual({ result: true, warnings: [] })
+  expect(await run(text, { state: '' })).toEqual({ result: true, warnings: [] })
 })
 
 test('a copy that a registry would not know is refused, with a remedy that works', async () => {
   const [text, top] = ['const task = () => nameOf(b.value.constructor)', `register('money', Money)`]
-  await expect(run(text, { top })).rejects.toMatchObject({
+  await expect(run(text, { top, state: '' })).rejects.toMatchObject({
     code: 'CLOSURE_REFUSED',
     message: expect.stringContaining('call mesh.registerClass(Money) before broadcast()'),
   })

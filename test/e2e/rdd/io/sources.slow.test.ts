@@ -148,9 +148,9 @@ test('local files and streams are uploaded for jobs, and deleted when their sess
       })
       .sortByKey()
       .collect() as Promise<[number, Money][]>
-  await expect(wallet()).rejects.toMatchObject({ code: 'TASK_FAILED' })
-  mesh.registerClass(Money)
   const purses = await wallet()
+  mesh.registerClass(Money)
+  expect(await wallet()).toStrictEqual(purses)
   expect(purses.map(([, money]) => [money instanceof Money, money.cents])).toEqual([
     [true, 166_833],
     [true, 166_167],

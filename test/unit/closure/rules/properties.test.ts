@@ -126,7 +126,7 @@ describe('a class', () => {
   })
 })
 
-test('accessors that use only their object stay accessors, and stateful ones are read once with a warning', async () => {
+test('accessors that use only their object stay accessors, and so do stateful ones', async () => {
   const basket = {
     items: [],
     get size() {
@@ -178,8 +178,14 @@ test('a replaced Math function is copied, or causes a warning if it cannot be', 
 
 test('rows that lose their class cause one warning per class, unless the class is registered', async () => {
   class Bad extends Error {}
-  class Point {}
-  class Given {}
+  class Point {
+    static made = 0
+    id = Point.made++
+  }
+  class Given {
+    static made = 0
+    id = Given.made++
+  }
   class Declared {}
   const warnings = []
   const local = createLocal({ onWarning: text => warnings.push(/instances of (\w+) lose/.exec(text)?.[1]) })

@@ -54,11 +54,18 @@ describe('declared classes', () => {
   })
 
   test('the error for a method that a shuffled row has lost suggests registerClass', async () => {
+    class Counted {
+      static made = 0
+      serial = Counted.made++
+      plus(): Counted {
+        return new Counted()
+      }
+    }
     const sums = createLocal({ onWarning() {} })
       .range(0, 6, 1, 2)
-      .map(n => [n % 2, new Vector(n)] as const)
-      .reduceByKey((a, b) => a.plus(b))
-    await expect(sums.mapValues(sum => sum.plus(sum).x).collect()).rejects.toThrow(
+      .map(n => [n % 2, new Counted()] as const)
+      .reduceByKey(a => a.plus())
+    await expect(sums.mapValues(sum => sum.plus().serial).collect()).rejects.toThrow(
       /plus is not a function.*registerClass/,
     )
     const typo = createLocal()
@@ -120,18 +127,7 @@ describe('declared classes', () => {
 
   test('instances keep their class through shuffles, sorts, spills and results', async () => {
     const mesh = createLocal({ memoryLimitBytes: 256 * 1024, onWarning() {} })
-    class Plain {
-      x: number
-      constructor(x: number) {
-        this.x = x
-      }
-      plus(other: Plain): Plain {
-        return new Plain(this.x + other.x)
-      }
-    }
     const keyed = mesh.range(30_000, undefined, 1, 2).map(i => [i % 15_000, i] as const)
-    const plain = keyed.mapValues(i => new Plain(i)).reduceByKey((a, b) => a.plus(b))
-    await expect(plain.count(), 'of one that is not declared').rejects.toThrow('a.plus is not a function')
     // 7,500 keys exceed the memory of one task, so they spill.
     mesh.registerClass(Vector, Labelled)
     const vectors = keyed.mapValues(i => new Vector(i))

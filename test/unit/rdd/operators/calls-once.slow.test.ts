@@ -114,9 +114,12 @@ test('a preview of a union makes few calls', async () => {
 })
 
 describe('rows that cannot be stored are computed again, with a warning', () => {
+  // Its counter keeps it from being registered automatically.
   class Answer {
+    static made = 0
     readonly id: number
     constructor(id: number) {
+      Answer.made++
       this.id = id
     }
     read(): number {

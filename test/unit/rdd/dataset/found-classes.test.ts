@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+/** Classes that keep their instances' methods without `registerClass()`. */
+
+const RATES = { eur: 1, usd: 2 }
+
+class Money {
+  static readonly ZERO = new Money(0, 'eur')
+  amount: number
+  currency: keyof typeof RATES
+  constructor(amount: number, currency: keyof typeof RATES) {
+    this.amount = amount
+    this.currency = currency
+  }
+  get euros(): number {
+    return this.amount / RATES[this.currency]
+  }
+  plus(other: Money): Money {
+    return new Money(this.euros + other.euros, 'eur')
+  }
+}
+
+class Refund extends Money {
+  override get euros(): number {
+    return -super.euros
+  }
+}
+
+function local() {
+  const warnings: string[] = []
+  return { mesh: createLocal({ onWarning: text => warnings.push(text) }), warnings }
+}
+
+test('the instances that functions create keep their classes in shuffles and results', async () => {
+  const { mesh, warnings } = local()
+  const payments = mesh.range(1, 5).map(n => (n === 4 ? new Refund(2, 'usd') : new Money(2 * n, 'usd')))
+  const shuffled = payments.repartition(3)
+  expect(await shuffled.map(each => each.euros).sum()).toBe(5)
+  expect(await shuffled.filter(each => each instanceof Refund && each instanceof Money).count()).toBe(1)
+  expect(await shuffled.reduce((a, b) => a.plus(b))).toStrictEqual(new Money(5, 'eur'))
+  expect(warnings).toEqual([])
+})
+
+test('so do those of parallelize, of a broadcast, and of a checkpoint whose reader names no class', async () => {
+  const { mesh, warnings } = local()
+  const limit = mesh.broadcast(new Money(3, 'usd'))
+  expect(
+    await mesh
+      .range(1)
+      .map(() => limit.value instanceof Money)
+      .first(),
+  ).toBe(true)
+  const given = mesh.parallelize(new Set([new Refund(8, 'usd')]).values())
+  expect(await given.map(each => [each.euros, each instanceof Refund]).first()).toEqual([-4, true])
+  const kept = mesh.range(1).map(() => new Money(6, 'usd'))
+  await kept.localCheckpoint()
+  expect(await kept.map(each => each.euros).first()).toBe(3)
+  expect(warnings).toEqual([])
+})
+
+test('a class gets the current values of its variables in each action', async () => {
+  const { mesh } = local()
+  let rate = 1
+  class Taxed {
+    get total(): number {
+      return 10 * rate
+    }
+  }
+  const totals = mesh
+    .range(1)
+    .map(() => new Taxed())
+    .repartition(2)
+    .map(each => each.total)
+  expect(await totals.collect()).toEqual([10])
+  rate = 2
+  expect(await totals.collect()).toEqual([20])
+})
+
+test('an instance that is reused for the next row is copied', async () => {
+  class Tally {
+    n = 0
+    next(): this {
+      this.n++
+      return this
+    }
+  }
+  const one = local().mesh.range(1)
+  const yielded = one.flatMap(function* () {
+    const tally = new Tally()
+    for (let i = 0; i < 3; i++) yield tally.next()
+  })
+  const returned = one.flatMap(() => {
+    const tally = new Tally()
+    return [0, 1, 2].values().map(() => tally.next())
+  })
+  for (const rows of [yielded, returned])
+    expect(
+      await rows
+        .repartition(1)
+        .map(each => each.n)
+        .collect(),
+    ).toEqual([1, 2, 3])
+})
+
+test('a class that changes or shares state stays part of its job', async () => {
+  const { mesh, warnings } = local()
+  class Numbered {
+    static count = 0
+    id = ++Numbered.count
+  }
+  const ids = mesh.range(1).map(() => new Numbered().id)
+  expect([await ids.first(), await ids.first(), Numbered.count]).toEqual([1, 1, 0])
+  const OPEN = { name: 'open' }
+  class Ticket {
+    state = OPEN
+  }
+  const tickets = mesh.range(1).map(() => ({ ticket: new Ticket(), state: OPEN }))
+  expect(await tickets.map(({ ticket, state }) => ticket.state === state).first()).toBe(true)
+  expect(warnings).toEqual([])
+  await tickets.collect()
+  expect(warnings).toEqual([expect.stringMatching(/instances of Ticket lose their class/)])
+})
