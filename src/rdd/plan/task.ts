@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type { WireError } from '../../base/errors.ts'
+import type { CachedSource } from '../shared/cached-updates.ts'
 import type { NodeId } from './plan.ts'
 import type * as schema from './schema/task-schema.ts'
 import type { CacheLevel } from './storage-level.ts'
@@ -218,8 +219,7 @@ export interface NativePorts {
   blocks?: { pathOf(blockId: string): string; read(blockId: string): Iterable<Uint8Array> }
 }
 
-/** A partition of a persisted RDD, as one action computes it. */
-export type CachedSource = [key: string, partition: number]
+export type { CachedSource }
 
 export function cachedSource(actionId: string, { fingerprint, partition }: CacheKey): CachedSource {
   return [`${actionId}/${fingerprint}`, partition]

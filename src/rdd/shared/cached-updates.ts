@@ -1,7 +1,9 @@
 import { invariant } from '../../base/errors.ts'
 import { setBounded } from '../../base/maps.ts'
-import type { CachedSource } from '../plan/task.ts'
 import { ACCUMULATOR } from './shared-config.ts'
+
+/** A partition of a persisted RDD, as one action computes it. */
+export type CachedSource = [key: string, partition: number]
 
 /** The accumulator id under which a task lists the `CachedSource`s that it depends on. */
 export const CACHED_SOURCES_ID = 'cached sources'

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
 import { setBounded } from '../../base/maps.ts'
 import { PLAIN_VALUE, taskReadWarnings } from '../../closure/index.ts'
-import type { CachedSource } from '../plan/task.ts'
 import {
   Accumulator,
   decodeUpdates,
@@ -12,7 +11,7 @@ import {
   type AccumulatorUpdates,
 } from './accumulator.ts'
 import { AccumulatorMerge } from './accumulator-merge.ts'
-import { CACHED_SOURCES_ID, CachedUpdates, cachedSources } from './cached-updates.ts'
+import { CACHED_SOURCES_ID, CachedUpdates, cachedSources, type CachedSource } from './cached-updates.ts'
 import { Broadcast, type BroadcastRef, type BroadcastSource } from './broadcast.ts'
 import {
   describeUndecodable,
