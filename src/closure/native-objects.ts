@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { dateWithRemainder, remainderOf } from '../base/date-remainder.ts'
 import { isTemporal, TEMPORAL_TYPES, temporalType, type TemporalType } from '../base/temporal.ts'
 import type { Primitive } from './closure-graph.ts'
 import { isObject } from './value-shape.ts'
@@ -19,8 +20,11 @@ export const rebuildable: ReadonlyMap<string, Rebuild> = new Map<string, Rebuild
     'Date',
     {
       matches: types.isDate,
-      describe: value => [Date.prototype.getTime.call(value)],
-      build: ([time]) => new Date(Number(time)),
+      describe(value) {
+        const ns = remainderOf(value)
+        return [Date.prototype.getTime.call(value), ...(ns === 0 ? [] : [ns])]
+      },
+      build: ([time, ns = 0]) => dateWithRemainder(Number(time), Number(ns)),
     },
   ],
   [

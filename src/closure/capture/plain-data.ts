@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { remainderOf } from '../../base/date-remainder.ts'
 import { isTemporal } from '../../base/temporal.ts'
 import {
   isNativeText,
@@ -56,7 +57,9 @@ function hasUsualShape(value: object): boolean {
   if (Array.isArray(value)) return name === 'Array'
   if (types.isMap(value)) return name === 'Map' && Object.keys(value).length === 0
   if (types.isSet(value)) return name === 'Set' && Object.keys(value).length === 0
-  if (types.isDate(value)) return name === 'Date' && Object.keys(value).length === 0
+  // V8's serializer would drop a remainder.
+  if (types.isDate(value))
+    return name === 'Date' && Object.keys(value).length === 0 && remainderOf(value) === 0
   if (types.isRegExp(value)) return name === 'RegExp' && Object.keys(value).length === 0
   if (ArrayBuffer.isView(value)) {
     if (types.isSharedArrayBuffer(value.buffer) || isViewWithProperties(value)) return false

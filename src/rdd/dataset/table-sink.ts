@@ -63,7 +63,7 @@ export interface TableSaveOptions extends ActionOptions {
   /**
    * Adds the columns and struct fields that the table lacks, as nullable ones, and keeps its own, even with
    * `mode: 'overwrite'`. It widens a type if the new rows need that and no stored value changes, which rewrites the
-   * table, and reads CSV and Parquet files with `unionByName`. The objects of an RDD add fields only with `nested: true`.
+   * table, and reads CSV and Parquet files with `unionByName`.
    * @default false
    */
   mergeSchema?: boolean

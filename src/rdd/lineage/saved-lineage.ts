@@ -199,7 +199,7 @@ export function parquetSink(
     ...(rowGroupRows !== undefined && { rowGroupRows }),
   }
   /** @param isPacked The writer adds the columns that it finds in the summary. */
-  const sink = (types: ColumnTypes, isPacked = false): Sink => {
+  const sink = (types: ColumnTypes, isPacked = false, hasMicroseconds = false): Sink => {
     const names = Object.keys(types)
     if (!isPacked) storedColumns(names, partitionBy)
     const parquet: PlannedParquet = {
@@ -207,6 +207,7 @@ export function parquetSink(
       isInferred: columns === undefined,
       ...(columns === undefined && inference && { declared: inference.declared }),
       ...(isPacked && stored.length > 0 && { stored }),
+      ...(hasMicroseconds && { hasMicroseconds }),
       ...encoding,
     }
     const writer = builtin(isPacked ? 'packedParquetBytes' : 'parquetBytes', [], [parquet])
@@ -220,7 +221,7 @@ export function parquetSink(
   }
   if (columns !== undefined || inference === undefined) return sink(columns ?? {})
   const { types } = inference
-  const sinkOf = (seen: RowSchema): Sink => sink(inferredTypes(seen, types))
+  const sinkOf = (seen: RowSchema): Sink => sink(inferredTypes(seen, types), false, seen.hasMicroseconds)
   return {
     ...sink({}),
     inferred: { format: 'parquet', inference, encoding, sinkOf, packedSink: sink(types, true) },

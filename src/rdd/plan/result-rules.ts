@@ -12,7 +12,9 @@ export interface ResultRules {
   declared: readonly string[]
   /** The option `nested` of the save. */
   nested: boolean
-  /** As in `Inference`. */
+  /** These three are as in `Inference`. */
+  fallsBackToJson?: boolean | undefined
+  jsonColumns?: readonly string[] | undefined
   temporal?: boolean
   /** `types` has all columns that a row may have. */
   isClosed: boolean

@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { copyDate } from '../../base/date-remainder.ts'
 import { extraNames, hasHiddenProperties, isEnumerable } from './extra-properties.ts'
 
 /**
@@ -58,7 +59,7 @@ class RowCopier {
       for (const item of value) copy.add(this.#child(item, value, copy))
       return Object.setPrototypeOf(copy, Object.getPrototypeOf(value))
     }
-    if (types.isDate(value)) return Object.setPrototypeOf(new Date(value), Object.getPrototypeOf(value))
+    if (types.isDate(value)) return Object.setPrototypeOf(copyDate(value), Object.getPrototypeOf(value))
     if (Buffer.isBuffer(value)) return Buffer.from(value)
     if (types.isTypedArray(value) || types.isArrayBuffer(value)) return value.slice(0)
     if (!types.isDataView(value)) return undefined

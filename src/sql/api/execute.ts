@@ -1,3 +1,4 @@
+import { folded } from '../duckdb/sql-text.ts'
 import { destinationOf } from '../../rdd/plan/destination.ts'
 import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
@@ -235,11 +236,13 @@ export function queryHost<Row extends object>(
     warn: environment.onWarning,
     fences,
     isRegistered: table => scope.has(table),
-    async datasetShape(table, isNested, { path, ...how }) {
+    async datasetShape(table, { path, ...how }) {
       const destination = errors && destinationOf(path, fences, { ...how, errors })
       const labels = environment.runner.labels(action)
       const storedColumns = columnsOfTable(environment, path, signal)
-      return await scope.dataset(table)?.shape(isNested, { ...action, labels, destination, storedColumns })
+      const storesAsIs = (column: string): boolean =>
+        typeof how.match === 'string' || how.match.includes(folded(column))
+      return await scope.dataset(table)?.shape({ ...action, labels, destination, storedColumns, storesAsIs })
     },
     query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
   }

@@ -39,6 +39,12 @@ export interface ParquetReadOptions<Types = Schema> extends FileReadOptions<Type
    * @default false
    */
   ignoreTableLog?: boolean
+  /**
+   * Cuts nanosecond timestamps with a time zone to microseconds. Without it, a query that uses such a column fails with
+   * SQL_INVALID if the statistics show further digits, or are missing.
+   * @default false
+   */
+  truncateNanoseconds?: boolean
 }
 
 /** The options for JSON and CSV files. */

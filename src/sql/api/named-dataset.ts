@@ -54,11 +54,8 @@ export class NamedDataset extends NamedResult {
     this.#encoded = encoded
   }
 
-  /** @param isNested Whether the caller converts a JSON column to a nested type, so that it needs no warning. */
-  async shape(isNested: (column: string) => boolean, options: Options): Promise<DatasetShape> {
-    const encoded = await this.#encoded.get(options)
-    encoded.unreported = encoded.unreported.filter(column => !isNested(column))
-    return encoded.shape
+  async shape(options: Options): Promise<DatasetShape> {
+    return (await this.#encoded.get(options)).shape
   }
 }
 
@@ -114,7 +111,7 @@ async function encode(
       ...withColumns(source, columns, origins),
       ...(isCsvReader && textReader(naming, dataset, schema)),
     },
-    unreported: [...asJson],
+    unreported: [...rows.mixed],
   }
 }
 

@@ -128,7 +128,7 @@ const FILES = { ...READ, ...FILE_ARGUMENTS, folderTypes: true } as const
 
 export const READER_OPTIONS = {
   table: [1, { ...READ, version: true }],
-  parquet: [1, { ...FILES, ignoreTableLog: true }],
+  parquet: [1, { ...FILES, ignoreTableLog: true, truncateNanoseconds: true }],
   json: [1, { ...FILES, ...JSON_ARGUMENTS, mode: true }],
   csv: [1, { ...FILES, ...CSV_ARGUMENTS, mode: true, types: true }],
   postgres: [2, { ...READ_ANYWHERE, ...POSTGRES_COLUMNS, where: true }],

@@ -20,7 +20,6 @@ import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { destinationOf, storingAllColumns } from '../../rdd/plan/destination.ts'
-import { folded } from '../duckdb/sql-text.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
 import { datasetOrigins, datasetWithText } from './dataset-origins.ts'
@@ -103,13 +102,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       withText: texts => datasetRows(datasetWithText(dataset, texts), schema),
       lineageOf(files) {
         invariant(files.format === 'delta', 'only queries find the rows to delete')
-        // JSON that is appended to a list or struct becomes one.
-        const texts = files.columns.filter(({ type }) => type.kind === 'text').map(({ name }) => folded(name))
-        warnOfJson(
-          naming,
-          dataset,
-          rows.asJson.filter(name => texts.includes(folded(name))),
-        )
+        warnOfJson(naming, dataset, rows.mixed)
         return source!.files(files)
       },
       [Symbol.dispose]: () => held.dispose(),
@@ -161,8 +154,7 @@ export async function saveAsTable(
       partitionBy: names,
       errors,
     })
-    const keepsColumns = mode !== 'overwrite' || replaceWhere !== undefined
-    const storedColumns = keepsColumns ? columnsOfTable(environment, path, options.signal) : undefined
+    const storedColumns = columnsOfTable(environment, path, options.signal)
     const saved = await implicit.run(mode === 'append', (own = txn) =>
       writeToTable(
         environment,

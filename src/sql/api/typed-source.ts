@@ -3,9 +3,14 @@ import type { ColumnTypes } from '../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
-import { isOpen, type ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
+import { reasonForJson } from '../../rdd/io/formats/schema/json-fallback.ts'
+import { isNestedKind, isOpen, type ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
 import { inferredTypes } from '../../rdd/io/formats/schema/row-schema.ts'
-import { hasTemporalColumns, withStoredText } from '../../rdd/io/formats/schema/temporal-columns.ts'
+import {
+  hasTemporalColumns,
+  typeNamed,
+  withStoredText,
+} from '../../rdd/io/formats/schema/temporal-columns.ts'
 import { steps } from '../../rdd/lineage/builders.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
 import { builtin } from '../../rdd/lineage/lineage.ts'
@@ -33,6 +38,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   isInferred: boolean
   /** The columns of arrays or objects that became JSON text, although the user did not ask for it. */
   asJson: string[]
+  /** Those of them that have values of several shapes, and that the destination does not store or parse as they are. */
+  mixed: string[]
   /** The columns that are text for lack of a value. */
   onlyNull: string[]
   /** The inferred columns that lack a value at some depth. */
@@ -43,6 +50,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   count?: number | undefined
   /** The encoded size of each column, if inference has measured it. */
   columnBytes?: ReadonlyMap<string, number> | undefined
+  /** False if inference has seen all rows, and has encoded their Dates in milliseconds. @default true */
+  hasMicroseconds?: boolean
 }
 
 /** Finds the types that are not declared, which may run jobs. */
@@ -50,15 +59,16 @@ export async function typedRows(
   { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
-  { destination, storedColumns, ...options }: ActionContext['options'],
+  { destination, storedColumns, storesAsIs = () => operator !== 'sql', ...options }: ActionContext['options'],
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
-  const { dataset, inference } = await withRowTypes(given, operator, {
+  const { dataset, inference: asked } = await withRowTypes(given, operator, {
     ...options,
     ...(columns && { columns }),
     ...(declared && { types: declared }),
     ...(nested !== undefined && { nested }),
   })
+  const inference = nested === undefined ? { ...asked, nested: true, fallsBackToJson: true } : asked
   const typing = { operator, inference, columns }
   const sound =
     destination &&
@@ -68,6 +78,7 @@ export async function typedRows(
       dataset: sound?.dataset ?? dataset,
       types: columns,
       asJson: [],
+      mixed: [],
       onlyNull: [],
       isInferred: false,
       isCached: sound !== undefined,
@@ -77,20 +88,39 @@ export async function typedRows(
   const { seen: found, ...rows } = sound ?? (await inferColumns(dataset, operator, inferring, options))
   using stack = new DisposableStack()
   stack.use(rows)
-  const stored = (hasTemporalColumns(found) && (await storedColumns?.())) || []
+  const inferred = found.columns.filter(
+    ([name]) => nested === undefined && !Object.hasOwn(inference.types, name),
+  )
+  const containers = inferred.filter(([, kind]) => kind === 'object' || isNestedKind(kind))
+  const stored = ((containers.length > 0 || hasTemporalColumns(found)) && (await storedColumns?.())) || []
   stack.move()
-  const seen = withStoredText(found, stored, inference.types, dataset.environment.onWarning)
+  const json = new Map(
+    containers.map(([name, kind]) => [name, reasonForJson(kind, typeNamed(stored, name), storesAsIs(name))]),
+  )
+  const fitted = found.columns.map(([name, kind]): [string, ColumnKind] => [
+    name,
+    json.get(name) ? 'object' : kind,
+  ])
+  const seen = withStoredText(
+    { ...found, columns: fitted },
+    stored,
+    inference.types,
+    dataset.environment.onWarning,
+  )
   if (sound !== undefined) warnOfAbsent(dataset, operator, inferring, seen)
   const types = inferredTypes(seen, sound?.types ?? inference.types)
   const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
   const asJson = nested === undefined ? Object.keys(types).filter(isJson) : []
+  const mixed = asJson.filter(name => json.get(name) === 'mixed')
   const isPartial = seen.columns.length === 0 && given.typeSources === undefined
   const open = new Map(
     seen.columns.filter(([name, kind]) => isOpen(kind) && !Object.hasOwn(inference.types, name)),
   )
   const onlyNull = [...open.keys()].filter(name => open.get(name) === null)
   const { rows: count, columnBytes } = seen
-  return { ...rows, types, asJson, onlyNull, open, isPartial, isInferred: true, count, columnBytes }
+  const hasMicroseconds = !rows.isCached || seen.hasMicroseconds === true
+  const measured = { count, columnBytes, hasMicroseconds }
+  return { ...rows, ...measured, types, asJson, mixed, onlyNull, open, isPartial, isInferred: true }
 }
 
 /** Runs a job, with the options of the action that needs the types. */
@@ -99,16 +129,16 @@ export function hasNoRows({ dataset }: TypedRows, options: ActionContext['option
   return isEmpty(dataset, { ...labels, signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) })
 }
 
-/** @param columns Those of `asJson` that stay text. */
+/** @param columns Its `mixed` ones. */
 export function warnOfJson(
-  { operator, subject }: Naming,
+  { subject }: Naming,
   { environment }: Pick<Dataset, 'environment'>,
   columns: readonly string[],
 ): void {
   if (columns.length === 0) return
   environment.onWarning(
-    `${subject} has arrays or objects in ${columns.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
-      `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
+    `${subject} has arrays or objects in ${columns.map(name => `"${name}"`).join(', ')} that no one list or struct holds, so ` +
+      `SQL gets them as JSON text: give them one shape, or declare that with types: { ${columns[0]}: 'JSON' }`,
   )
 }
 
@@ -121,11 +151,12 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 /** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */
 export async function typedSource(
   { operator, subject }: Naming,
-  { dataset, types, isInferred, count = 0, columnBytes = new Map() }: TypedRows,
+  { dataset, types, isInferred, count = 0, columnBytes = new Map(), hasMicroseconds = true }: TypedRows,
   {
     mayUse = () => true,
     destination: _destination,
     storedColumns: _stored,
+    storesAsIs: _asIs,
     ...options
   }: ActionContext['options'],
 ): Promise<DatasetSource> {
@@ -138,7 +169,11 @@ export async function typedSource(
   const omitted = new Map(mayOmit ? [...columnBytes].filter(([name]) => !mayUse(name)) : [])
   if (omitted.size === names.length) omitted.delete(names[0]!)
   const columns = Object.fromEntries(Object.entries(types).filter(([name]) => !omitted.has(name)))
-  const fn = builtin('parquetBytes', [], [{ columns, isInferred, codec: 'UNCOMPRESSED' }, operator])
+  const fn = builtin(
+    'parquetBytes',
+    [],
+    [{ columns, isInferred, hasMicroseconds, codec: 'UNCOMPRESSED' }, operator],
+  )
   const { environment } = dataset
   const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, environment, options)
   // User functions and upstream queries may be nondeterministic.

@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import { remainderOf } from '../../base/date-remainder.ts'
 import {
   isTemporal,
   microsecondsOf,
@@ -129,7 +130,8 @@ function temporalValue(duckdb: Library, value: TemporalValue): DuckDBValue {
 function valueOf(duckdb: Library, value: unknown, type: DuckDBType): DuckDBValue {
   if (Array.isArray(value) && type instanceof duckdb.DuckDBListType)
     return duckdb.listValue(value.map(item => valueOf(duckdb, item, type.valueType)))
-  if (types.isDate(value)) return duckdb.timestampTZValue(BigInt(value.getTime()) * 1_000n)
+  if (types.isDate(value))
+    return duckdb.timestampTZValue(BigInt(value.getTime()) * 1_000n + BigInt(remainderOf(value)) / 1_000n)
   if (isTemporal(value)) return temporalValue(duckdb, value)
   if (types.isUint8Array(value)) return duckdb.blobValue(value)
   if (typeof value === 'number')

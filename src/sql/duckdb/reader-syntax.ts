@@ -5,7 +5,11 @@ import { literal } from './sql-text.ts'
 
 /** The options of `mesh.read` that SQL's readers take with the same values, and their names there. */
 export const FILE_ARGUMENTS = { unionByName: 'union_by_name', filename: 'filename' }
-export const PARQUET_ARGUMENTS = { ...FILE_ARGUMENTS, ignoreTableLog: 'ignore_table_log' }
+export const PARQUET_ARGUMENTS = {
+  ...FILE_ARGUMENTS,
+  ignoreTableLog: 'ignore_table_log',
+  truncateNanoseconds: 'truncate_nanoseconds',
+}
 const TEXT_ARGUMENTS = {
   ...FILE_ARGUMENTS,
   encoding: 'encoding',

@@ -1,8 +1,7 @@
 import type { DuckDBValue } from '@duckdb/node-api'
+import { dateOfTimestamp } from '../../base/date-remainder.ts'
 import { exactNumber } from '../../rdd/io/formats/parquet/parquet-values.ts'
-import { millisecondsFor, type ToMilliseconds } from '../../rdd/io/formats/stored-values.ts'
 import type { RowOptions } from '../../rdd/plan/fragment.ts'
-import type { FragmentHost } from './fragment-host.ts'
 import type { Library } from './library.ts'
 import { sqlFailed } from './sql-errors.ts'
 
@@ -13,12 +12,10 @@ export function valueConverter(
   duckdb: Library,
   column: string,
   options: RowOptions,
-  host: Pick<FragmentHost, 'warn'>,
   unfit = (value: DuckDBValue, holder: string, advice: string): never => {
     throw sqlFailed(`column "${column}" has ${String(value)}, which no ${holder} holds exactly; ${advice}`)
   },
 ): (value: DuckDBValue) => unknown {
-  const toMs = millisecondsFor(column, options, host)
   const convert = (value: DuckDBValue): unknown => {
     if (typeof value === 'bigint' && options.integers === 'number') {
       const number = Number(value)
@@ -32,11 +29,9 @@ export function valueConverter(
         exactNumber(value.value, value.scale) ??
         unfit(value, 'number', `read it with { decimals: 'string' }, or cast it to DOUBLE`)
       )
-    const ms = options.dates === 'string' ? undefined : millisecondsOf(duckdb, value, toMs)
-    if (ms !== undefined) {
-      const date = new Date(ms)
+    const date = options.dates === 'string' ? undefined : dateOf(duckdb, value, options.dates === undefined)
+    if (date !== undefined)
       return Number.isNaN(date.getTime()) ? unfit(value, 'Date', `read it with { dates: 'string' }`) : date
-    }
     if (value instanceof duckdb.DuckDBListValue || value instanceof duckdb.DuckDBArrayValue)
       return value.items.map(convert)
     if (value instanceof duckdb.DuckDBStructValue)
@@ -53,13 +48,15 @@ export function valueConverter(
   return convert
 }
 
-/** Epoch milliseconds, rounded down. Undefined unless the value is a date or timestamp. */
-function millisecondsOf(duckdb: Library, value: DuckDBValue, toMs: ToMilliseconds): number | undefined {
-  if (value instanceof duckdb.DuckDBDateValue) return value.days * DAY_MS
+/** Undefined unless the value is a date or timestamp. */
+function dateOf(duckdb: Library, value: DuckDBValue, keepsRemainder: boolean): Date | undefined {
+  if (value instanceof duckdb.DuckDBDateValue) return new Date(value.days * DAY_MS)
   if (value instanceof duckdb.DuckDBTimestampValue || value instanceof duckdb.DuckDBTimestampTZValue)
-    return toMs(value.micros, 1_000n)
+    return dateOfTimestamp(value.micros, 1_000n, keepsRemainder)
   if (value instanceof duckdb.DuckDBTimestampNanosecondsValue)
-    return value.isFinite ? toMs(value.nanos, 1_000_000n) : NaN
-  if (value instanceof duckdb.DuckDBTimestampMillisecondsValue) return Number(value.millis)
-  return value instanceof duckdb.DuckDBTimestampSecondsValue ? Number(value.seconds) * 1_000 : undefined
+    return value.isFinite ? dateOfTimestamp(value.nanos, 1_000_000n, keepsRemainder) : new Date(NaN)
+  if (value instanceof duckdb.DuckDBTimestampMillisecondsValue) return new Date(Number(value.millis))
+  return value instanceof duckdb.DuckDBTimestampSecondsValue
+    ? new Date(Number(value.seconds) * 1_000)
+    : undefined
 }

@@ -74,7 +74,7 @@ export async function* rowsOf(
   sql: string,
   columns: readonly TypedColumn[],
   options: RowOptions,
-  host: Pick<FragmentHost, 'warn' | 'selection'>,
+  host: Pick<FragmentHost, 'selection'>,
 ): AsyncGenerator<unknown[], void> {
   const items = columns.map(({ name, type }) => {
     const fetched = selectedType(fetchedType(type, options), selectionAt(host.selection, name))
@@ -86,7 +86,7 @@ export async function* rowsOf(
   const names = indexes.map(at => columns[at]!.name)
   const api = loadBindings()
   const duckdb = database.library
-  const readers = names.map(name => ({ duckdb, api, convert: valueConverter(duckdb, name, options, host) }))
+  const readers = names.map(name => ({ duckdb, api, convert: valueConverter(duckdb, name, options) }))
   const build = objectBuilder(names, 'sql')
   let types: DuckDBType[] | undefined
   yield* database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`, function* (chunk) {

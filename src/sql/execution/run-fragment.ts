@@ -55,7 +55,7 @@ export async function* runFragment(
     // Rounded, so that the setting rarely changes between tasks.
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
-    udfs = defineFunctions(database, functions, host)
+    udfs = defineFunctions(database, functions)
     if (parsed.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const warnings = (parsed.output.kind === 'file' && parsed.output.warnings) || []
     await declareWarnings(warnings, database)

@@ -150,7 +150,7 @@ async function refusal(
   await using _file = { [Symbol.asyncDispose]: () => rm(file, { force: true }) }
   const chunks = Readable.from([rows.map(each => each.row)])
   await pipeline(
-    parquetBytes(chunks, { columns: types, codec: 'UNCOMPRESSED' }, task, 'sql'),
+    parquetBytes(chunks, { columns: types, codec: 'UNCOMPRESSED', hasMicroseconds: true }, task, 'sql'),
     createWriteStream(file),
   )
   const items = columns.map(({ name, type }) => `${identifier(name)}::${sqlName(type)}`)

@@ -113,13 +113,9 @@ export interface Session extends WriteContext {
   onMissingTarget?: () => void
   /**
    * Computes the RDD of this name, if there is one.
-   * @param isNested Whether the statement converts a JSON column to a nested type, so that it needs no warning.
+   * @param destination The table that the statement writes, and the columns that it stores unchanged.
    */
-  datasetShape(
-    name: string,
-    isNested: (column: string) => boolean,
-    destination: Omit<Destination, 'errors'>,
-  ): Promise<DatasetShape | undefined>
+  datasetShape(name: string, destination: Omit<Destination, 'errors'>): Promise<DatasetShape | undefined>
   /** The tree of a query, without binding it. Undefined if DuckDB has none. */
   parse(text: EditedText): Promise<Query | undefined>
   /** Errors get positions in the script. */

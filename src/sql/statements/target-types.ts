@@ -133,13 +133,12 @@ function comparisonsIn(conditions: readonly string[]): Map<string, 'equality' | 
 async function datasetsIn(
   session: Session,
   sql: string,
-  { path, fields, match, mergesSchema }: TargetColumns,
+  { path, match, mergesSchema }: TargetColumns,
 ): Promise<Map<string, DatasetShape>> {
-  const isNested = (column: string): boolean => typeof fieldNamed(fields, column)?.type === 'object'
   const names = tokensOf(sql).filter((_, index, tokens) => opensTable(tokens[index - 1]))
   const shapes = new Map<string, DatasetShape>()
   for (const name of new Set(names.map(({ value }) => folded(value)))) {
-    const shape = await session.datasetShape(name, isNested, { path, match, mergesSchema })
+    const shape = await session.datasetShape(name, { path, match, mergesSchema })
     if (shape !== undefined) shapes.set(name, shape)
   }
   return shapes

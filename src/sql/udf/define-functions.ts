@@ -12,7 +12,6 @@ import { containsKind, containsType, isUnnamedStruct, type DataType } from '../.
 import { parseDeclaredType, type DeclaredType } from '../../rows/types/declared-types.ts'
 import { parseSqlType, sqlName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
-import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import type { VectorFunction } from '../duckdb/function-slots.ts'
 import { loadBindings, type Library } from '../duckdb/library.ts'
 import { sqlFailed } from '../duckdb/sql-errors.ts'
@@ -24,8 +23,6 @@ import { ResultStrings } from './result-strings.ts'
 import { fillVector } from './result-vectors.ts'
 import type { UdfProfile } from '../../rdd/plan/schema/step-profile.ts'
 
-type Host = Pick<FragmentHost, 'warn'>
-
 /** The rows of a full vector. */
 const ROWS = Array.from({ length: 2_048 }, (_, row) => row)
 /** How many texts of a vector `isRepeatable` may try. */
@@ -35,11 +32,7 @@ const TRIALS_MAX = 8
  * Lets queries call the functions that the database was opened with. A statement fails with whatever one throws.
  * @returns the calls and time of each, which grow as statements run
  */
-export function defineFunctions(
-  db: Database,
-  given: ReadonlyMap<string, UdfDefinition>,
-  host: Host,
-): UdfProfile[] {
+export function defineFunctions(db: Database, given: ReadonlyMap<string, UdfDefinition>): UdfProfile[] {
   const functions = new Map<string, VectorFunction>()
   const profiles: UdfProfile[] = []
   for (const [name, udf] of given) {
@@ -47,7 +40,7 @@ export function defineFunctions(
     const place = `at ${udf.site ?? 'an unknown line'}`
     const label = `the function ${known === '' ? place : `${known}()`}`
     const profile = { name: known === '' ? place : `${known}() ${place}`, calls: 0, ms: 0 }
-    functions.set(name, vectorFunction(db.library, udf, { label, host, profile }))
+    functions.set(name, vectorFunction(db.library, udf, { label, profile }))
     profiles.push(profile)
   }
   if (functions.size > 0) db.define(functions)
@@ -57,17 +50,15 @@ export function defineFunctions(
 function vectorFunction(
   duckdb: Library,
   udf: UdfDefinition,
-  { label, host, profile }: { label: string; host: Host; profile: UdfProfile },
+  { label, profile }: { label: string; profile: UdfProfile },
 ): VectorFunction {
   const { fn, callsOnNull } = udf
   const api = loadBindings()
   const cannotGet = (what: string): string => `${label} gets ${what}: cast the argument to VARCHAR`
-  const warn = (topic: string): void => host.warn(topic, cannotGet('microseconds, which a Date drops'))
   const convert = valueConverter(
     duckdb,
     label,
     { ...(udf.integers && { integers: udf.integers }) },
-    { warn },
     (value, holder) => {
       throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
     },

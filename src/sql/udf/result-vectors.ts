@@ -1,7 +1,6 @@
 import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import type { LeafColumn } from '../../rdd/io/formats/parquet/writer/leaf-column.ts'
-import { isInstant } from '../../rows/types/data-type.ts'
 import type { DeclaredScalar, DeclaredType } from '../../rows/types/declared-types.ts'
 import { ENTRY_BYTES } from '../duckdb/vector-values.ts'
 import type { ResultStrings } from './result-strings.ts'
@@ -80,8 +79,6 @@ function fillLeaf(target: Target, type: DeclaredScalar, leaf: LeafColumn, source
   const { bytes, view, length, values } = leaf
   if (values === 0) return
   const step = length / values
-  if (isInstant(type))
-    for (let at = 0; at < length; at += step) view.setBigInt64(at, 1_000n * view.getBigInt64(at, true), true)
   // Parquet's 128-bit values are big-endian. DuckDB flips the first bit of a UUID, to sort it as a signed integer.
   if (type.kind === 'uuid') for (let at = 0; at < length; at += step) bytes[at]! ^= 0x80
   if (step === 16) for (let at = 0; at < length; at += step) bytes.subarray(at, at + step).reverse()

@@ -15,5 +15,9 @@ export async function upgradeFragment(fragment: TypedFragment, database: Databas
   if (!isFormerFragment(fragment)) return fragment
   const binder = new Binder(database, fragment.settings.functions)
   const { sql } = await withAliasesInText(edited(fragment.sql, []), binder)
-  return await withFormerBuckets({ ...fragment, sql }, database)
+  // Their Dates had no remainders, which the readers and writers of such a plan do not expect.
+  const { output: given } = fragment
+  const output: typeof given =
+    given.kind === 'rows' ? { ...given, options: { dates: 'date', ...given.options } } : given
+  return await withFormerBuckets({ ...fragment, sql, output }, database)
 }

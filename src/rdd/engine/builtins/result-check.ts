@@ -44,7 +44,7 @@ export class ResultCheck {
   readonly #task: StreamContext
   readonly #Writer: typeof RowGroupWriter
   readonly #tableCheck: TableCheck | undefined
-  readonly #plain: (row: Record<string, unknown>) => Record<string, unknown>
+  readonly #plain: ReturnType<typeof plainRowsOf>
   /** By their types. What they encode is never used. */
   readonly #writers = new Map<string, RowGroupWriter>()
   /** Those that arrive while the table is being asked share the next query. */
@@ -81,7 +81,7 @@ export class ResultCheck {
       const inferrer = new SchemaInferrer(this.#rules)
       inferrer.add(result)
       const schema = inferrer.schema()
-      const row = this.#plain(this.#withGetters(result))
+      const row = this.#plain(this.#withGetters(result), inferrer)
       const { types: given, isClosed, asText } = this.#rules
       for (const name of asText.filter(each => UNQUOTED_SCALARS.has(typeof row[each]))) {
         row[name] = String(row[name])
@@ -175,6 +175,7 @@ export class ResultCheck {
       columns,
       codec: 'UNCOMPRESSED',
       rowGroupRows: undefined,
+      hasMicroseconds: true,
       operator: OPERATOR,
       option,
       advises: false,

@@ -68,7 +68,8 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
     writePacked((seen, task) => {
       const { stored = [], columns = {} } = options
       const fitted = withStoredText(seen, stored, columns, text => task.warn(text, text))
-      return parquetWriter({ ...options, columns: inferredTypes(fitted, columns) })
+      const hasMicroseconds = seen.hasMicroseconds === true
+      return parquetWriter({ ...options, columns: inferredTypes(fitted, columns), hasMicroseconds })
     }),
 }
 

@@ -1,3 +1,4 @@
+import { remainderOf } from '../../../base/date-remainder.ts'
 import { asDate, isTemporal, isTemporalTime, temporalType } from '../../../base/temporal.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
@@ -87,7 +88,7 @@ export function folderValue(value: unknown, column: string): string | null {
   if (typeof value === 'string') return value
   if (typeof value === 'number') return numberText(value)
   if (typeof value === 'bigint' || typeof value === 'boolean') return String(value)
-  if (value instanceof Date && !Number.isNaN(value.getTime())) return timeText(value, 0)
+  if (value instanceof Date && !Number.isNaN(value.getTime())) return timeText(value, remainderOf(value))
   if (isTemporalTime(value)) {
     const { date, restNs } = asDate(value)
     return temporalType(value).sql === 'date' ? date.toISOString().split('T')[0]! : timeText(date, restNs)

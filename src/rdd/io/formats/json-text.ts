@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { exactIsoText, remainderOf } from '../../../base/date-remainder.ts'
 
 /** Bounds nesting, so that a cycle cannot overflow the stack. */
 const DEPTH_MAX = 1_000
@@ -71,7 +72,7 @@ function isPlain(value: unknown, depth: number): boolean {
 function isPlainObject(value: object, depth: number): boolean {
   if (Array.isArray(value)) return value.every(item => isPlain(item, depth + 1))
   if (Object.getPrototypeOf(value) !== Object.prototype)
-    return types.isDate(value) && !Number.isNaN(value.getTime())
+    return types.isDate(value) && !Number.isNaN(value.getTime()) && remainderOf(value) === 0
   const row = value as Record<string, unknown>
   for (const name in row) if (!isPlain(row[name], depth + 1)) return false
   return true
@@ -104,6 +105,7 @@ function writtenObject(value: object, place: ValuePath): string | undefined {
   if (types.isSet(value)) return arrayText([...value], place)
   if (types.isMap(value)) return objectText(Object.fromEntries(mapEntries(value, place)), place)
   if (types.isDate(value) && Number.isNaN(value.getTime())) throw noJson('an invalid date', place)
+  if (types.isDate(value) && remainderOf(value) !== 0) return `"${exactIsoText(value)}"`
   if ('toJSON' in value && typeof value.toJSON === 'function')
     return written((value.toJSON as (name: string) => unknown)(String(place.path.at(-1) ?? '')), place)
   if (types.isBoxedPrimitive(value)) return written(value.valueOf(), place)

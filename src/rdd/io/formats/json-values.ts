@@ -1,3 +1,4 @@
+import { copyDate } from '../../../base/date-remainder.ts'
 import { isTemporalTime } from '../../../base/temporal.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
@@ -24,7 +25,7 @@ interface Written {
 export function parquetValue(value: unknown, column: string, operator: string = OPERATOR): unknown {
   if (value === null || isWritten(value)) return value
   // A generator may reuse these for its next row.
-  if (value instanceof Date) return new Date(value)
+  if (value instanceof Date) return copyDate(value)
   if (value instanceof Uint8Array) return new Uint8Array(value)
   if (typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'symbol') return value
   if (isTemporalTime(value)) return value

@@ -30,7 +30,7 @@ export function packGroups(
     const { RowGroupWriter } = await import('./parquet/writer/index.ts')
     const { codec = 'SNAPPY', rowGroupRows } = encoding
     const inferrer = new SchemaInferrer(inference)
-    const packer = new RowPacker('parquet', operator, inference, task)
+    const packer = new RowPacker('parquet', operator, inference, inferrer, task)
     const options = { columns: {}, codec, rowGroupRows, operator, option: 'types' } as const
     const writer = new RowGroupWriter({ ...options, declared: inference.declared }, task)
     let isDirect = false

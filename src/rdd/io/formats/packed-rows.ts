@@ -28,9 +28,16 @@ export class RowPacker {
   readonly #encoder = new RowEncoder()
   readonly #plain: (row: unknown) => unknown
 
-  constructor(format: RowFormat, operator: string, inference: Inference | undefined, task: Warner) {
+  /** @param inferrer Gets each row before the packer does. */
+  constructor(
+    format: RowFormat,
+    operator: string,
+    inference: Inference | undefined,
+    inferrer: SchemaInferrer,
+    task: Warner,
+  ) {
     const plain = plainRowsOf(operator, inference, task)
-    this.#plain = format === 'csv' ? csvRow : row => (isRecord(row) ? plain(row) : null)
+    this.#plain = format === 'csv' ? csvRow : row => (isRecord(row) ? plain(row, inferrer) : null)
   }
 
   /** @returns whether the batch is full */
@@ -44,16 +51,16 @@ export class RowPacker {
   }
 }
 
-/** Returns a function that copies a row for Parquet, so that it survives the row codec. */
+/** Returns a function that copies a row for Parquet, so that it survives the row codec. Its inferrer has seen the row. */
 export function plainRowsOf(
   operator: string,
   inference: Inference | undefined,
   task: Warner,
-): (row: Record<string, unknown>) => Record<string, unknown> {
+): (row: Record<string, unknown>, inferrer: SchemaInferrer) => Record<string, unknown> {
   const { types: declared = {}, nested = false } = inference ?? {}
   const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, declaresNested(type)]))
-  const convert = (value: unknown, column: string): unknown => {
-    if (isNested.get(column) ?? nested) return nestedValue(value, column)
+  const convert = (value: unknown, column: string, inferrer: SchemaInferrer): unknown => {
+    if (isNested.get(column) ?? (nested && !inferrer.hasFallenBack(column))) return nestedValue(value, column)
     const converted = parquetValue(value, column, operator)
     // The job that writes these rows reports no warnings.
     if (operator === OPERATOR) {
@@ -62,7 +69,7 @@ export function plainRowsOf(
     }
     return converted
   }
-  return row => withValues(row, convert)
+  return (row, inferrer) => withValues(row, (value, column) => convert(value, column, inferrer))
 }
 
 export function packRows(
@@ -73,7 +80,7 @@ export function packRows(
 ): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
     const inferrer = new SchemaInferrer(inference)
-    const packer = new RowPacker(format, operator, inference, task)
+    const packer = new RowPacker(format, operator, inference, inferrer, task)
     for await (const rows of chunks) {
       for (const row of rows) {
         inferrer.add(row)

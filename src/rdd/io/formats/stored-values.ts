@@ -1,5 +1,3 @@
-import type { FileInput } from './file-input.ts'
-
 /** Conversions that the readers of Parquet pages and of DuckDB's vectors share. */
 
 /** V8 copies slices up to this length. A longer one would keep the text of its whole page alive. */
@@ -16,31 +14,5 @@ export function textDecoderOf(view: ArrayBufferView): (start: number, end: numbe
     return isSliced
       ? (latin1 ??= bytes.toString('latin1')).slice(start, end)
       : bytes.toString(undefined, start, end)
-  }
-}
-
-/** Converts a timestamp to epoch milliseconds. @param perMs The units of `count` in a millisecond */
-export type ToMilliseconds = (count: bigint, perMs: bigint) => number
-
-/** Rounds down, and warns of the first loss unless the program has accepted it. */
-export function millisecondsFor(
-  column: string,
-  { dates }: { dates?: string },
-  task: Pick<FileInput, 'warn'>,
-): ToMilliseconds {
-  let isSilent = dates === 'date'
-  return (count, perMs) => {
-    const rest = count % perMs
-    if (rest !== 0n && !isSilent) {
-      isSilent = true
-      const exception =
-        perMs > 1_000n ? ` (only microseconds of Parquet's INT96 and timestamps with a time zone)` : ''
-      task.warn(
-        `rounded timestamps in ${column}`,
-        `column "${column}" has timestamps with microseconds or nanoseconds, which a Date drops: ` +
-          `mesh.read or sql() with { dates: 'string' } keeps all digits${exception}, and { dates: 'date' } accepts the loss`,
-      )
-    }
-    return Number(count / perMs) - (rest < 0n ? 1 : 0)
   }
 }

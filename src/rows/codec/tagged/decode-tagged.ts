@@ -1,3 +1,4 @@
+import { dateWithRemainder } from '../../../base/date-remainder.ts'
 import { decodeTemporal } from '../../../base/temporal.ts'
 import type { BatchReader } from '../batch-reader.ts'
 import { malformed } from '../batch-format.ts'
@@ -91,7 +92,9 @@ class TaggedDecoder {
       case TAG.set:
         return this.#set()
       case TAG.date:
-        return new Date(this.#number())
+        return this.#date()
+      case TAG.exactDate:
+        return this.#exactDate()
       case TAG.regexp:
         return new RegExp(reader.prefixedText(), reader.prefixedText())
       case TAG.error:
@@ -109,6 +112,19 @@ class TaggedDecoder {
       default:
         throw malformed(`a value with the unknown tag ${tag}`)
     }
+  }
+
+  #date(): Date {
+    const time = this.#number()
+    const ms = Math.trunc(time)
+    return dateWithRemainder(ms, 1_000 * Math.min(Math.round(1_000 * Math.abs(time - ms)) || 0, 999))
+  }
+
+  #exactDate(): Date {
+    const ms = this.#number()
+    const ns = this.#reader.count()
+    if (ns >= 1e6) throw malformed(`a date with ${ns} nanoseconds after its millisecond`)
+    return dateWithRemainder(ms, ns)
   }
 
   #number(): number {

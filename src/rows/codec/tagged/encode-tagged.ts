@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { remainderOf } from '../../../base/date-remainder.ts'
 import { encodeTemporal, isTemporal } from '../../../base/temporal.ts'
 import { EXTENDED_VERSION, TEMPORAL_VERSION, VERSION } from '../batch-format.ts'
 import type { ByteWriter } from '../byte-writer.ts'
@@ -288,13 +289,24 @@ class TaggedEncoder {
     if (hasCause) this.#value(value.cause)
   }
 
+  /** Microseconds are a fraction, away from zero, which the `new Date` of 0.8.0 drops. It fits from 1691 to 2248. */
+  #date(ms: number, ns: number): void {
+    if (ns === 0 || (ns % 1_000 === 0 && Math.abs(ms) < 2 ** 43)) {
+      this.#writer.byte(TAG.date)
+      this.#number(ms + (ms < 0 ? -ns : ns) / 1e6)
+      return
+    }
+    this.#needs(TEMPORAL_VERSION)
+    this.#writer.byte(TAG.exactDate)
+    this.#number(ms)
+    this.#writer.count(ns)
+  }
+
   /** Writes a leaf object: a date, bytes, a regular expression, a boxed primitive or a `Temporal` value. */
   #native(value: object): void {
     const writer = this.#writer
-    if (types.isDate(value)) {
-      writer.byte(TAG.date)
-      this.#number(Date.prototype.getTime.call(value))
-    } else if (ArrayBuffer.isView(value) || types.isArrayBuffer(value)) {
+    if (types.isDate(value)) this.#date(Date.prototype.getTime.call(value), remainderOf(value))
+    else if (ArrayBuffer.isView(value) || types.isArrayBuffer(value)) {
       const name = viewName(value)
       const bytes = canonicalNaNs(name, bytesOf(value))
       writer.byte(TAG.bytes)

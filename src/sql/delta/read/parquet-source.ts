@@ -28,7 +28,7 @@ import { fieldStatistics } from './statistics.ts'
 /** `mesh.parquet()`: Parquet files, or the rows of a Delta table. */
 export function parquetSource(
   path: Paths,
-  { version, ignoreTableLog = false, ...options }: ParquetOptions,
+  { version, ignoreTableLog = false, ...given }: ParquetOptions,
   environment: DatasetEnvironment,
 ): { lineage: Lineage; types: TypeSource } {
   const { files: resolver } = environment
@@ -37,6 +37,7 @@ export function parquetSource(
   if (typeof ignoreTableLog !== 'boolean') throw invalid('parquet(): ignoreTableLog is true or false')
   if (ignoreTableLog && version !== undefined)
     throw invalid(`parquet(): only a table's log has versions, so version excludes ignoreTableLog`)
+  const options = { ...given, keepsRemainders: given.dates === undefined }
   const source = parquet(path, options)
   let fields: readonly Field[] | undefined
   const lineage: Lineage = {

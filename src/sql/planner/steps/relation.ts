@@ -50,8 +50,8 @@ export interface StoredTable {
   splits: InputSplit[]
   /** Inference warnings about ambiguous values. */
   warnings: readonly string[]
-  /** Warnings for only the queries that may use a column, by its folded name. */
-  columnWarnings?: ReadonlyMap<string, string>
+  /** Errors for only the queries that may use a column, by its folded name. */
+  columnFaults?: ReadonlyMap<string, string>
   /** For JSON: readings that check only the nested values in use. Other checks would cost time and fail needlessly. */
   readingsFor?: (mayUse: (value: Pick<ValueCheck, 'column' | 'path'>) => boolean) => Reading[]
   /** Each column's fraction of the stored bytes, by folded name. Absent for text, which is always read in full. */

@@ -35,6 +35,8 @@ export interface ActionContext extends Pick<Probe, 'runsJobs'> {
     destination?: Destination | undefined
     /** The columns to which the action adds rows, if any. */
     storedColumns?: StoredColumnsOf | undefined
+    /** Whether the action stores a column of an RDD unchanged in the one of its name. @default none */
+    storesAsIs?: ((column: string) => boolean) | undefined
     /** Like `mergesSchema`, but only for the sources of DataFrames. */
     mergesFrames?: boolean | undefined
     /** Steps run even if peers have their output, and their reports get profiles. */

@@ -44,7 +44,7 @@ export interface InspectionResult extends Pick<
   | 'pruning'
   | 'footers'
   | 'warnings'
-  | 'columnWarnings'
+  | 'columnFaults'
   | 'readingsFor'
 > {
   readings: Reading[]

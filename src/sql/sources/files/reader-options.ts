@@ -39,6 +39,8 @@ export interface ReaderOptions {
   syntax: ReaderSyntax
   /** `mode: 'dropMalformed'` of `mesh.read`. */
   dropsMalformed: boolean
+  /** truncate_nanoseconds, if the user has set it. */
+  truncatesNanoseconds: boolean | undefined
   passed: ReadonlyMap<string, string>
 }
 
@@ -46,7 +48,14 @@ export const DATE_OPTIONS = ['dateformat', 'date_format']
 export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 /** DuckDB's default. */
 const SAMPLE_ROWS = 20_480
-const OWN = [...TABLE_OPTIONS, 'encoding', 'sample_size', 'skip_empty_rows', 'skip_footer']
+const OWN = [
+  ...TABLE_OPTIONS,
+  'encoding',
+  'sample_size',
+  'skip_empty_rows',
+  'skip_footer',
+  'truncate_nanoseconds',
+]
 /** Passed to DuckDB, and also interpreted by Shoal. */
 const SHARED = [
   'ignore_errors',
@@ -112,6 +121,7 @@ export async function readerOptions(
     marks: marks.decimal + marks.thousands === '.' ? undefined : marks,
     skipsEmptyRows: flag('skip_empty_rows'),
     footerLines,
+    truncatesNanoseconds: flag('truncate_nanoseconds'),
     filename: /^(?:false|0)$/.test(filename) ? undefined : filename.replace(/^(?:true|1)$/, 'filename'),
     hasFolders: flag('hive_partitioning'),
     folderTypes: JSON.parse(values.get('hive_types') || '{}') as Record<string, string>,
@@ -124,8 +134,10 @@ export async function readerOptions(
 /** @throws SQL_INVALID for Shoal's own options of CSV in another reader */
 export function checkOptionsFor(
   format: Scan['format'],
-  { skipsEmptyRows, footerLines, declared }: ReaderOptions,
+  { skipsEmptyRows, footerLines, declared, truncatesNanoseconds }: ReaderOptions,
 ): void {
+  if (format !== 'parquet' && truncatesNanoseconds !== undefined)
+    throw sqlInvalid(`truncate_nanoseconds is an option of read_parquet, not of read_${format}`)
   if (format === 'parquet' && declared?.option === 'schema')
     throw sqlRefused(`the reader's option schema is not available for Parquet files of the mesh`)
   if (format !== 'csv' && declared !== undefined && declared.option !== 'schema')

@@ -9,6 +9,7 @@ import {
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { ColumnChunk } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
+import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 
 /** Some writers, such as fastparquet, set only the deprecated fields. */
@@ -21,13 +22,19 @@ const BOUNDS: readonly number[] = [
 
 /**
  * Nanoseconds that are adjusted to UTC are read as TIMESTAMPTZ, which has microseconds. Most such columns have no
- * further digits, so those whose bounds are all whole microseconds get no warning.
+ * further digits, so those whose bounds are all whole microseconds are read.
  */
 export class LostNanoseconds {
   /** By folded column name. Each names the first file that may lose digits. */
-  readonly warnings = new Map<string, string>()
+  readonly faults = new Map<string, string>()
   /** The indexes of the leaves of that type, by schema. */
   readonly #leaves = new Map<string, number[]>()
+
+  readonly #syntax: ReaderSyntax
+
+  constructor(syntax: ReaderSyntax) {
+    this.#syntax = syntax
+  }
 
   add(path: string, footer: ParquetFooter, columns: readonly TypedColumn[]): void {
     for (const leaf of this.#leaves.getOrInsertComputed(footer.schema, () => zonedNanosecondLeaves(footer))) {
@@ -35,7 +42,8 @@ export class LostNanoseconds {
         .flatMap(({ chunks }) => chunks[leaf] ?? [])
         .find(each => mayLoseDigits(each, footer))
       const name = chunk && columns[chunk.column]?.name
-      if (name !== undefined) this.warnings.getOrInsertComputed(folded(name), () => warningFor(path, name))
+      if (name !== undefined)
+        this.faults.getOrInsertComputed(folded(name), () => faultOf(path, name, this.#syntax))
     }
   }
 }
@@ -64,10 +72,10 @@ function mayLoseDigits({ isAllNull, statisticsAt }: ColumnChunk, footer: Parquet
   )
 }
 
-function warningFor(path: string, column: string): string {
+function faultOf(path: string, column: string, syntax: ReaderSyntax): string {
   return (
-    `${path}: column "${column}" has nanosecond timestamps with a time zone, which SQL and DataFrames cut to microseconds. ` +
-    `To keep all digits, write the files with these times in UTC and without a zone, as with .dt.tz_convert(None) in pandas. ` +
-    `A table can then store their epoch_ns()`
+    `${path}: column "${column}" has nanosecond timestamps with a time zone, which SQL and DataFrames would cut to microseconds. ` +
+    `Accept that with ${syntax.call('parquet', { truncateNanoseconds: true })}, or write the files with these times in UTC ` +
+    `and without a zone, as with .dt.tz_convert(None) in pandas`
   )
 }

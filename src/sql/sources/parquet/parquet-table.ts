@@ -36,7 +36,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     }
   >()
   const groups = new RowGroups({ outlivesFooters: true })
-  const nanoseconds = new LostNanoseconds()
+  const nanoseconds = new LostNanoseconds(inspection.options.syntax)
   const splits: InputSplit[][] = []
   const readingOf = files.map(() => -1)
   for (const [index, footer] of footers.entries()) {
@@ -72,7 +72,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       )
     }
     readingOf[index] = kind.index
-    nanoseconds.add(file.path, footer, kind.columns)
+    if (!inspection.options.truncatesNanoseconds) nanoseconds.add(file.path, footer, kind.columns)
     const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
     kind.hasRows ||= footer.groups.length > 0
     for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
@@ -107,7 +107,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     ...groups.sizes(common, isUniform),
     columns: common.map(each => (instants.has(folded(each.name)) ? asDates(each) : each)),
     warnings: mixedTypeWarnings(schemas, common),
-    columnWarnings: nanoseconds.warnings,
+    columnFaults: nanoseconds.faults,
     readings: [...kinds.values()].map(kind => ({
       names: kind.columns.map(({ name }) => name),
       options,

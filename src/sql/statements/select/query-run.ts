@@ -95,7 +95,7 @@ export async function withBound<T>(
   await using database = await Database.open({ signal, functions })
   try {
     const binder = new Binder(database, udfs)
-    defineFunctions(database, functions, { warn() {} })
+    defineFunctions(database, functions)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
     const { tree } = written
     // Outside UTC, a step converts all columns of a dataset, and its size divides the query.
@@ -251,7 +251,7 @@ class QueryRun {
     for (const [name, source] of sources)
       catalog.relations.set(name, skipped.get(name) ?? needed.narrowed(await this.#relationOf(source)))
     for (const table of tablesIn(tree))
-      this.#warnOfColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
+      this.#checkColumns(catalog.relations.get(table.table_name), name => needed.includes(table, name))
     await pruneFields(tree, schemas, catalog, binder)
     const costs = new UdfCosts(this.#spec, this.#action)
     const small = costs.mayBeCostly(tree) ? undefined : await planSmall(tree, { binder, catalog, tuning })
@@ -316,7 +316,7 @@ class QueryRun {
       const inputs = []
       for (const [name, source] of named) {
         const relation = await this.#relationOf(source)
-        this.#warnOfColumns(relation, () => true)
+        this.#checkColumns(relation, () => true)
         inputs.push(allOf({ name, columns: relation.columns }, relation))
       }
       return wholeStep(`because ${reason}`, sql, [], inputs)
@@ -380,9 +380,9 @@ class QueryRun {
     for (const { key, warning } of bottlenecks) this.#warnOnce(warning, key)
   }
 
-  #warnOfColumns(relation: Relation | undefined, mayUse: (column: string) => boolean): void {
+  #checkColumns(relation: Relation | undefined, mayUse: (column: string) => boolean): void {
     if (relation?.kind !== 'stored') return
-    for (const [column, warning] of relation.columnWarnings ?? []) if (mayUse(column)) this.#warnOnce(warning)
+    for (const [column, fault] of relation.columnFaults ?? []) if (mayUse(column)) throw sqlInvalid(fault)
   }
 
   #warnOnce(warning: string, key = warning): void {

@@ -10,7 +10,7 @@ import { implicitColumns } from '../../../rdd/lineage/implicit-columns.ts'
 import { ancestry, builtin, type Lineage, type Probe } from '../../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../../rdd/lineage/user-code.ts'
 import { FAULTS_SHOWN_MAX, type ResultRules } from '../../../rdd/plan/result-rules.ts'
-import { VARCHAR } from '../../../rows/types/data-type.ts'
+import { containsKind, isScalar, VARCHAR } from '../../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
 import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -18,6 +18,7 @@ import { loadSnapshot } from '../../delta/log/table-log.ts'
 import type { Destination } from '../../../rdd/plan/destination.ts'
 import { newSchema } from '../../delta/write/table-layout.ts'
 import type { CheckedTable } from '../../delta/write/table-schema.ts'
+import { typedColumns } from '../../delta/write/wider-types.ts'
 import { currentFences } from '../../delta/write/write-txn.ts'
 import { sqlFailed, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
@@ -84,6 +85,13 @@ export async function soundRows(
     types: columns ?? inference.types,
     declared,
     nested: inference.nested,
+    fallsBackToJson: inference.fallsBackToJson,
+    // Objects reach a text column or a MAP as JSON.
+    jsonColumns: inference.fallsBackToJson
+      ? typedColumns(table)
+          .filter(({ name, type }) => (isScalar(type) ? isStored(name) : containsKind(type, 'map')))
+          .map(({ name }) => name.toLowerCase())
+      : undefined,
     temporal: true,
     isClosed: columns !== undefined,
     partitionBy: partitionBy.filter(isStored).map(name => name.toLowerCase()),

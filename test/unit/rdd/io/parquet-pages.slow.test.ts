@@ -170,18 +170,13 @@ test.each(['{a: 1}', '[{a: 1}]', 'map {1: 2}'])('a map with the key %s is refuse
 })
 
 test.each(['make_timestamp(2000), make_timestamp(2001)', "['a,b'], ['a', 'b']"])(
-  'a map whose keys %s become one property keeps the last with a warning, and SQL keeps both',
+  'a map whose keys %s become one property is refused, and SQL keeps both',
   async keys => {
     const path = duck.newPath('.parquet')
     await duck.query(`copy (select map([${keys}], [1, 2]) as m) to '${path}'`)
-    const warnings: string[] = []
-    await using mesh = createLocal({
-      files: { '/maps.parquet': readFileSync(path) },
-      onWarning: text => warnings.push(text),
-    })
-    const [row] = await mesh.parquet('/maps.parquet', { dates: 'date' }).collect()
-    expect(Object.values(row.m)).toEqual([2])
-    expect(warnings).toEqual([expect.stringContaining('column "m" has a map with two keys')])
+    await using mesh = createLocal({ files: { '/maps.parquet': readFileSync(path) } })
+    const rounded = mesh.parquet('/maps.parquet', { dates: 'date' })
+    await expect(rounded.collect()).rejects.toThrow('column "m" has a map with two keys')
     const { m } = await mesh.sql("from '/maps.parquet'").first()
     expect(Object.values(m)).toEqual([1, 2])
   },

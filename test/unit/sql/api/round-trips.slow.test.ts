@@ -100,15 +100,9 @@ const DIFFERENCES: Difference[] = [
       read === String(written),
   },
   {
-    cells: [
-      "`''`, `null`",
-      'CSV, folders, partitions of tables',
-      "`null`, but `''` from CSV in an RDD. A write to a table warns of `''`.",
-    ],
+    cells: ["`''`, `null`", 'CSV', "`null`, but `''` in an RDD"],
     explains: ({ store, reader }, written, read) =>
-      ['csv', 'folder', 'table partition'].includes(store) &&
-      (written ?? '') === '' &&
-      read === (store === 'csv' && reader === 'RDD' ? '' : null),
+      store === 'csv' && (written ?? '') === '' && read === (reader === 'RDD' ? '' : null),
   },
   {
     cells: ['a `Date`', 'CSV, JSON, folders', 'its text in an RDD'],
@@ -264,7 +258,7 @@ function inZones<Name extends string>(names: Name[], zones: string[]): [Name, st
 
 const STORES: { store: Trip['store']; format: Format; partitionBy: string[] }[] = [
   { store: 'table', format: 'table', partitionBy: [] },
-  { store: 'table partition', format: 'table', partitionBy: FOLDER_KINDS },
+  { store: 'table partition', format: 'table', partitionBy: FOLDER_KINDS.filter(kind => kind !== 'empty') },
   { store: 'parquet', format: 'parquet', partitionBy: [] },
   { store: 'folder', format: 'parquet', partitionBy: FOLDER_KINDS },
   { store: 'csv', format: 'csv', partitionBy: [] },
@@ -292,7 +286,6 @@ test.each(SAVES)('$store, written by $writer in $writerZone', async save => {
 
   const warnedColumns = new Set(warnings.map(warning => /column "(\w+)"/.exec(warning)?.[1] ?? warning))
   if (store === 'folder') expect(warnedColumns).toEqual(new Set(['fraction', 'money']))
-  else if (store === 'table partition') expect(warnedColumns).toEqual(new Set(['empty']))
   else expect(warnedColumns).toEqual(new Set(isText && writer === 'DataFrame' ? ['bytes'] : []))
 })
 

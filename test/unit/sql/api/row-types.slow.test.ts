@@ -103,7 +103,7 @@ test.each([
   ['DECIMAL(4,2)', 100],
   ['DECIMAL(4,2)', '1.005'],
   ['DECIMAL(38,0)', NaN],
-  ['TIMESTAMP', '2025-01-02 03:04:05.000001'],
+  ['TIMESTAMP', '2025-01-02 03:04:05.0000001'],
   ['TIMESTAMPTZ', '2025-01-02 03:04:05.0000001'],
   ['MAP(INTEGER, VARCHAR)', { a: 'b' }],
 ] as const)('a value that does not fit %s fails with an error that names its column: %j', async (type, x) => {
@@ -168,18 +168,18 @@ test('the nested option rejects cycles, objects with too many different keys, an
   await expect(save(cyclic)).rejects.toThrow(/"x" .* cyclic/)
 })
 
-test('storing nested values as JSON text warns once per table or query, unless it was requested', async () => {
+test('storing nested values as JSON text for their mixed shapes warns once per table or query, unless it was requested', async () => {
   const { mesh, warnings } = local()
-  const rows = mesh.parallelize([{ tags: ['a', 'b'] }], 2)
+  const rows = mesh.parallelize([{ tags: ['a', 1] }], 2)
   await rows.saveAsParquet('/out')
   await rows.saveAsTable('quiet', { nested: false })
   await rows.saveAsTable('declared', { types: { tags: 'JSON' } })
   expect(warnings).toEqual([])
   await rows.saveAsTable('posts')
-  expect(await mesh.sql('select len(tags) n from t', { tables: { t: rows } }).first()).toEqual({ n: 9n })
+  expect(await mesh.sql('select tags from t', { tables: { t: rows } }).first()).toEqual({ tags: '["a",1]' })
   expect(warnings).toEqual([
-    expect.stringMatching(/"tags".*\{ nested: true \}/),
-    expect.stringMatching(/^table t .*"tags".*\{ rows, nested: true \}/),
+    expect.stringMatching(/"tags".*\{ tags: 'JSON' \}/),
+    expect.stringMatching(/^table t .*"tags".*one shape/),
   ])
 })
 

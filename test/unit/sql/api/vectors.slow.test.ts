@@ -44,7 +44,7 @@ test('vectors are appended as the same JSON to files and tables that have them s
   const untyped = rows.map(row => row)
   await untyped.saveAsParquet('/out')
   await rows.saveAsParquet('/out', { mode: 'append' })
-  await untyped.saveAsTable('t')
+  await untyped.saveAsTable('t', { nested: false })
   await rows.saveAsTable('t', { mode: 'append' })
   for (const source of [`'/out'`, 't']) {
     const [first, second] = await mesh.sql(`from ${source}`).collect()

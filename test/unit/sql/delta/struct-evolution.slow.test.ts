@@ -53,12 +53,14 @@ print(json.dumps([{**row, 'm': row['m'] and dict(row['m'])} for row in rows]))`
   expect(JSON.parse(await python(script, folder.path))).toEqual(EVOLVED)
 })
 
-test('the objects of an RDD add fields with mergeSchema and nested, and otherwise the error names these', async () => {
+test('the objects of an RDD add fields with mergeSchema, unless they are JSON', async () => {
   await mesh.execute(`create table t as select {country: 'NO'} geo`)
   const rows = mesh.parallelize([{ geo: { city: 'Lund', country: 'SE' } }])
-  await expect(rows.saveAsTable('t', MERGING)).rejects.toThrow(/column "geo".*nested: true/)
-  await expect(rows.saveAsTable('t', { mode: 'append', nested: true })).rejects.toThrow(/"city"; mergeSchema/)
-  await rows.saveAsTable('t', { ...MERGING, nested: true })
+  await expect(rows.saveAsTable('t', { ...MERGING, nested: false })).rejects.toThrow(
+    /column "geo".*not from JSON/,
+  )
+  await expect(rows.saveAsTable('t', { mode: 'append' })).rejects.toThrow(/"city"; mergeSchema/)
+  await rows.saveAsTable('t', MERGING)
   expect(await mesh.sql('select geo.city from t').collect()).toEqual([{ city: null }, { city: 'Lund' }])
 })
 

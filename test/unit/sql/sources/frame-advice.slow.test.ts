@@ -28,7 +28,7 @@ const LONG_CSV = `k,v\n${`${PADDING},1\n`.repeat(6_000)}`
 const LONG_JSON = `{"k":"${PADDING}","v":1}\n`.repeat(6_000)
 const afterOnes = (one, ...last) => [...Array(6_000).fill(one), ...last]
 const DIGITS = '12345678901234567890.12'
-const MICROS = 'k,v\na,2024-04-03 00:00:00.000001\n'
+
 const WIDER = { '/t/a': 'k,n\na,1\n', '/t/b': 'k,n,v\nb,1,2\n' }
 
 test.each([
@@ -61,9 +61,6 @@ test.each([
   [`{ folderTypes: { v: 'DOUBLE' } }`, { '/t/v=9.5/a': 'k,n\na,1\n' }, [9.5]],
   [`{ decimals: 'string' }`, `k,v\na,${DIGITS}\n`, [DIGITS], { types: { v: 'DECIMAL(38,2)' } }],
   [`{ decimals: 'string' }`, `k,v\na,${DIGITS}\n`, [DIGITS], { schema: { v: 'DECIMAL(38,2)' } }],
-  [`{ dates: 'string' }`, MICROS, ['2024-04-03 00:00:00.000001']],
-  [`{ dates: 'string' }`, MICROS, ['2024-04-03 00:00:00.000001'], { schema: { v: 'TIMESTAMP' } }],
-  [`{ dates: 'date' }`, MICROS, [DAY]],
 ])('the advice %s works (%#)', async (advice, content, values, options = {}) => {
   const { said } = await read(content, options)
   expect(said).toContain(advice)

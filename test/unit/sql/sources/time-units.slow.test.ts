@@ -64,7 +64,7 @@ beforeEach(() => void warnings.splice(0))
 afterAll(() => mesh[Symbol.asyncDispose]())
 
 const rowsOf = (sql: string) => mesh.sql(sql, { dates: 'string' }).collect()
-const lossIn = (path: string) => [expect.stringContaining(`${path}: column "Ts" has nanosecond timestamps`)]
+const lossIn = (path: string) => `${path}: column "Ts" has nanosecond timestamps`
 
 test.each([
   [`select count(distinct ts) from '/fine'`, '/fine'],
@@ -72,16 +72,14 @@ test.each([
   [`from '/nested'`, '/nested'],
   [`from '/unknown'`, '/unknown'],
   [`from '/many'`, '/many/b'],
-])('%s warns once of lost nanoseconds', async (sql, path) => {
-  await rowsOf(sql)
-  expect(warnings).toEqual(lossIn(path))
+])('%s is refused for its nanoseconds', async (sql, path) => {
+  await expect(rowsOf(sql)).rejects.toThrow(lossIn(path))
 })
 
 test.each([`create table cut as from '/fine'`, `copy (from '/fine') to '/cut.parquet'`])(
-  '%s warns once',
+  '%s is refused',
   async sql => {
-    await mesh.execute(sql)
-    expect(warnings).toEqual(lossIn('/fine'))
+    await expect(mesh.execute(sql)).rejects.toThrow('read_parquet(path, truncate_nanoseconds = true)')
   },
 )
 
@@ -91,25 +89,26 @@ test.each([
   `describe from '/fine'`,
   `from '/whole'`,
   `from '/micros'`,
-])('%s does not warn', async sql => {
+  `from read_parquet('/fine', truncate_nanoseconds = true)`,
+])('%s runs without a warning', async sql => {
   await rowsOf(sql)
   expect(warnings).toEqual([])
 })
 
-test('views and DataFrames warn only if the column is used', async () => {
+test('views and DataFrames are refused only if the column is used', async () => {
   await mesh.execute(`create view fine as from '/fine'`)
   const frame = mesh.read.parquet('/fine', { dates: 'string' })
   await rowsOf('select id from fine')
   expect(warnings).toEqual([])
   await mesh.read.parquet('/fine').select('id').collect()
   expect(warnings).toEqual([])
-  await rowsOf('from fine')
-  expect(warnings.splice(0)).toEqual(lossIn('/fine'))
-  expect(await frame.first()).toEqual({ id: 0, Ts: '2024-01-01 00:00:00.123456+00' })
-  expect(warnings).toEqual(lossIn('/fine'))
+  await expect(rowsOf('from fine')).rejects.toThrow(lossIn('/fine'))
+  await expect(frame.first()).rejects.toThrow('read.parquet(path, { truncateNanoseconds: true })')
+  const cut = mesh.read.parquet('/fine', { dates: 'string', truncateNanoseconds: true })
+  expect(await cut.first()).toEqual({ id: 0, Ts: '2024-01-01 00:00:00.123456+00' })
 })
 
-test('the same values without a zone keep all digits, as the warning advises', async () => {
+test('the same values without a zone keep all digits, as the error advises', async () => {
   await mesh.execute(
     `copy (from '/no-zone') to '/kept.parquet'; create table kept as select epoch_ns(ts) as ns from '/no-zone'`,
   )
@@ -121,9 +120,9 @@ test('the same values without a zone keep all digits, as the warning advises', a
   expect(warnings).toEqual([])
 })
 
-test('the warning of an RDD does not promise nanoseconds with a zone', async () => {
-  await mesh.parquet('/fine').collect()
-  expect(warnings).toEqual([expect.stringMatching(/only microseconds of .* with a time zone/)])
+test('an RDD keeps nanoseconds with a zone for a text file', async () => {
+  await mesh.parquet('/fine').saveAsJsonLines('/fine.json')
+  expect(await mesh.jsonLines('/fine.json').first()).toEqual({ id: 0, Ts: '2024-01-01T00:00:00.123456001Z' })
 })
 
 test.each([

@@ -9,9 +9,6 @@ import type { UdfDefinition } from '../../../../src/sql/udf/definition.ts'
 import { stillHeld } from '../../../support/garbage.ts'
 import { runs } from '../../../support/seeds.ts'
 
-const warnings: string[] = []
-const host = { warn: (_topic: string, text: string) => void warnings.push(text) }
-
 function udf(returns: string, fn: Function, callsOnNull = false): UdfDefinition {
   return { returns, fn, callsOnNull, site: 'job.ts:12' }
 }
@@ -19,7 +16,7 @@ function udf(returns: string, fn: Function, callsOnNull = false): UdfDefinition 
 async function open(given: Record<string, UdfDefinition>, signal?: AbortSignal): Promise<Database> {
   const functions = new Map(Object.entries(given))
   const database = await Database.open({ functions, signal })
-  defineFunctions(database, functions, host)
+  defineFunctions(database, functions)
   await database.set('TimeZone', 'UTC')
   return database
 }
@@ -132,7 +129,7 @@ test('arguments are converted like the values of rows', async () => {
     name: `c${at}`,
     type,
   }))
-  const [[row] = []] = await Array.fromAsync(rowsOf(database, `SELECT ${values}`, columns, {}, host))
+  const [[row] = []] = await Array.fromAsync(rowsOf(database, `SELECT ${values}`, columns, {}, {}))
   expect(given).toEqual(Object.values(row ?? {}))
 })
 
@@ -240,14 +237,12 @@ test('a promise is refused with a pointer to mapAsync, even a rejected one', asy
   await expect(query({ f }, 'SELECT f()')).rejects.toThrow(/the function f\(\) does not wait.*mapAsync/)
 })
 
-test('an argument that JavaScript cannot hold is an error, and lost microseconds are a warning', async () => {
+test('an argument that JavaScript cannot hold is an error', async () => {
   const f = udf('BOOLEAN', () => true)
   for (const value of [`DATE 'infinity'`, '12345678901234567890.123', '(1, 2)', 'map()', 'MAP { now(): 1 }'])
     await expect(query({ f }, `SELECT f(${value})`)).rejects.toThrow(
       /^the function f\(\) gets .*: cast the argument to VARCHAR$/,
     )
-  await query({ f }, `SELECT f(TIMESTAMP '2025-01-02 03:04:05.000001')`)
-  expect(warnings).toEqual([expect.stringContaining('the function f() gets microseconds')])
 })
 
 test('a statement fails with what its function threw, also in COPY and after the first rows of a stream', async () => {

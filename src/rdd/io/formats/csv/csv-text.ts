@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { remainderOf } from '../../../../base/date-remainder.ts'
 import type { ByteWriter } from '../../../../rows/index.ts'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
@@ -162,7 +163,7 @@ function writeDecimal(output: ByteWriter, value: number): boolean {
 }
 
 function isUsualDate(value: object): value is Date {
-  if (!types.isDate(value) || value.toJSON !== Date.prototype.toJSON) return false
+  if (!types.isDate(value) || value.toJSON !== Date.prototype.toJSON || remainderOf(value) !== 0) return false
   return value.getUTCFullYear() >= 1_000 && value.getUTCFullYear() <= 9_999
 }
 

@@ -1,4 +1,5 @@
 import type { Compressors, DecodedArray, ParquetParsers, RowGroup, SchemaTree } from 'hyparquet'
+import { exactIsoText } from '../../../../base/date-remainder.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import { leafBatches, type PagedFile } from './pages/leaf-batches.ts'
 import { plainArray, type Leaf } from './pages/leaf.ts'
@@ -18,7 +19,6 @@ import {
 interface Scope {
   leaves: ReadonlyMap<SchemaTree, Leaf>
   unread: GroupReading['unread']
-  warn: GroupReading['warn']
   options: ParquetValueOptions
   parsers: ParquetParsers
   /** The field's name in errors. */
@@ -38,8 +38,7 @@ export interface GroupReading {
   compressors: Compressors
   checksums: boolean
   options: ParquetValueOptions
-  parsersOf: (column: string) => Partial<ParquetParsers>
-  warn: (topic: string, text: string) => void
+  parsers: Partial<ParquetParsers>
 }
 
 /** Yields the columns of a row group, in batches of `count` rows. */
@@ -47,7 +46,7 @@ export async function* groupColumns(
   group: RowGroup,
   reading: GroupReading,
 ): AsyncGenerator<{ count: number; columns: Map<string, DecodedArray> }, void, undefined> {
-  const { file, root, unread, warn, options } = reading
+  const { file, root, unread, options } = reading
   root.children.filter(({ path }) => reading.columns?.includes(path[0]!) ?? true).forEach(checkFieldNames)
   const chunks = chunksOf(group, reading)
   const trees = new Map(chunks.map(({ leaf }) => [leaf.schemaPath[1]!, leaf.parsers]))
@@ -58,7 +57,7 @@ export async function* groupColumns(
       const { name } = tree.element
       columns.set(
         name,
-        valuesOf(tree, { leaves, unread, warn, options, parsers, name, definition: 0, repetition: 0 }),
+        valuesOf(tree, { leaves, unread, options, parsers, name, definition: 0, repetition: 0 }),
       )
     }
     yield { count: batch.count, columns }
@@ -66,7 +65,7 @@ export async function* groupColumns(
 }
 
 function chunksOf(group: RowGroup, reading: GroupReading): Chunk[] {
-  const { root, columns, compressors, checksums, options, parsersOf } = reading
+  const { root, columns, compressors, checksums, options } = reading
   const chunks = new Map<SchemaTree, Chunk>()
   for (const { meta_data: meta, file_path: otherFile } of group.columns) {
     if (otherFile) throw new Error('columns in other files are not supported')
@@ -79,7 +78,7 @@ function chunksOf(group: RowGroup, reading: GroupReading): Chunk[] {
     const field = schemaPath.at(-1)!
     // Of two columns with one name, the first counts.
     if (chunks.has(field)) continue
-    const parsers = { ...DEFAULT_PARSERS, ...parsersOf(pathInSchema[0]!) }
+    const parsers = { ...DEFAULT_PARSERS, ...reading.parsers }
     const element = storedElement(field.element)
     const utf8 = options.binary === 'string'
     const leaf = { type, codec, compressors, pathInSchema, schemaPath, element, parsers, utf8 }
@@ -138,7 +137,7 @@ function presentValues(tree: SchemaTree, scope: Scope): DecodedArray {
   if (isListLike(tree)) return valuesOf(first, { ...scope, name: `${scope.name}[]` }, listItems)
   if (isMapLike(tree))
     return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(entries =>
-      mapObject(entries, first, scope),
+      mapObject(entries, first),
     )
   const names = children.map(child => child.element.name)
   const fields = children.map((child, at) =>
@@ -177,24 +176,19 @@ function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray 
 }
 
 /** @param tree The map's repeated group. */
-function mapObject(
-  entries: readonly [unknown, unknown][],
-  { path, children }: SchemaTree,
-  { warn }: Scope,
-): object {
+function mapObject(entries: readonly [unknown, unknown][], { path, children }: SchemaTree): object {
   if (typeof entries[0]?.[0] !== 'object') return Object.fromEntries(entries)
   const { converted_type: converted, logical_type: logical } = children[0]!.element
   const isDay = (converted ?? logical?.type) === 'DATE'
   // String() of a Date depends on the peer's time zone, and drops milliseconds.
-  const textOf = (key: Date): string => (isDay ? key.toISOString().split('T')[0]! : key.toISOString())
+  const textOf = (key: Date): string => (isDay ? key.toISOString().split('T')[0]! : exactIsoText(key))
   const map: object = Object.fromEntries(
     entries.map(([key, value]) => [key instanceof Date ? textOf(key) : key, value]),
   )
   if (Object.keys(map).length < entries.length)
-    warn(
-      `merged keys in ${path[0]}`,
-      `column "${path[0]}" has a map with two keys that become the same property, such as times within one millisecond. ` +
-        'Only the last entry is kept: read it with SQL to keep different keys apart',
+    throw new ParquetValueError(
+      `column "${path[0]}" has a map with two keys that become the same property: read its map_entries() with SQL, ` +
+        'or omit the column with { columns }',
     )
   return map
 }

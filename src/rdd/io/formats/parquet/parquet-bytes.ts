@@ -1,5 +1,9 @@
-import type { TypedColumn } from '../../../../rows/types/data-type.ts'
-import type { ColumnTypes, ParquetType } from '../../../../rows/types/declared-types.ts'
+import { isInstant, type TypedColumn } from '../../../../rows/types/data-type.ts'
+import {
+  parseDeclaredType,
+  type ColumnTypes,
+  type ParquetType,
+} from '../../../../rows/types/declared-types.ts'
 import type { Chunks } from '../../../task/stream-step.ts'
 import { inferredTypes, inferSchema, shallowCopy } from '../schema/row-schema.ts'
 import { OPERATOR, type Warner } from '../json-values.ts'
@@ -14,13 +18,14 @@ export interface SchemaOptions {
   columns?: Readonly<Record<string, ParquetType>>
   /**
    * The types of some columns. The others keep the types of the query or files that the rows come from, or are inferred:
-   * numbers are DOUBLE, bigints BIGINT, dates TIMESTAMP, bytes BLOB, and objects and arrays JSON.
+   * numbers are DOUBLE, bigints BIGINT, dates TIMESTAMP, bytes BLOB, and objects and arrays as `nested` says.
    */
   types?: Readonly<Record<string, ParquetType>>
   /**
-   * Infers lists, structs and maps for arrays, objects and Maps, up to 32 levels deep and with 1,000 fields each.
-   * Otherwise they become JSON text, which causes a warning in a query or a table unless you pass false.
-   * @default false
+   * True infers lists, structs and maps for arrays, objects and Maps, up to 32 levels deep and with 1,000 fields each,
+   * and fails for a value of another shape. False makes them JSON text.
+   * @default false for `saveAsParquet`. Queries and tables infer them, but take JSON for a column of mixed shapes, and for
+   * one that the table has as text.
    */
   nested?: boolean
 }
@@ -48,6 +53,8 @@ export interface PlannedParquet extends ParquetEncoding {
   declared?: readonly string[]
   /** The columns of the files that a detached job appends to. */
   stored?: readonly TypedColumn[]
+  /** A TIMESTAMP of instants is stored in microseconds, for the remainders of its Dates. Otherwise it has milliseconds. */
+  hasMicroseconds?: boolean
 }
 
 /** A row group that was encoded during column inference. `parquetBytes` takes it as one element among its rows. */
@@ -68,7 +75,14 @@ const SAMPLE_ROWS = 65_536
  */
 export async function* parquetBytes(
   chunks: Chunks,
-  { columns: planned, isInferred = false, declared, codec = 'SNAPPY', rowGroupRows }: PlannedParquet,
+  {
+    columns: planned,
+    isInferred = false,
+    declared,
+    codec = 'SNAPPY',
+    rowGroupRows,
+    hasMicroseconds,
+  }: PlannedParquet,
   task: Warner,
   operator: string = OPERATOR,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -82,11 +96,16 @@ export async function* parquetBytes(
     declared,
     codec,
     rowGroupRows,
+    hasMicroseconds,
     operator,
     option: isInferred ? 'types' : 'columns',
   } as const
   const writer = new RowGroupWriter(options, task)
-  const file = new ParquetLayout(writer.schema())
+  const isMarked = (name: string): boolean => isInstant(parseDeclaredType(name, columns[name]!))
+  const file = new ParquetLayout(
+    writer.schema(),
+    hasMicroseconds ? Object.keys(columns).filter(isMarked) : [],
+  )
   for (const row of sample.splice(0)) if (writer.add(row)) yield* file.add(writer.take())
   for await (const chunk of { [Symbol.asyncIterator]: () => source }) {
     for (const row of chunk) {

@@ -26,7 +26,7 @@ import type { DeclaredScalar } from '../../../../rows/types/declared-types.ts'
 
 /** Types as a Parquet schema has them: a physical type, and an annotation in its old (converted) or new (logical) form. */
 
-/** With a column's name, the key of Parquet metadata that marks a TIMESTAMP which DuckDB wrote as one of instants. */
+/** With a column's name, the key of Parquet metadata that marks a TIMESTAMP in microseconds as one of instants. */
 export const INSTANT_KEY = 'shoal.instant.'
 
 type LeafElement = Omit<WrittenElement, 'name'>
@@ -125,8 +125,8 @@ export function annotationOf(element: SchemaElement): 'none' | 'text' | 'integer
   return /^(?:U?INT_\d+|INTEGER)$/.test(name) ? 'integer' : 'other'
 }
 
-/** How the writer declares a scalar type. */
-export function parquetElement(type: DeclaredScalar): LeafElement {
+/** How the writer declares a scalar type. @param hasMilliseconds That is the unit of a TIMESTAMP of instants. */
+export function parquetElement(type: DeclaredScalar, hasMilliseconds = true): LeafElement {
   switch (type.kind) {
     case 'boolean':
       return { type: 'BOOLEAN' }
@@ -149,7 +149,8 @@ export function parquetElement(type: DeclaredScalar): LeafElement {
     case 'date':
       return { type: 'INT32', converted_type: 'DATE', logical_type: { type: 'DATE' } }
     case 'timestamp':
-      if (type.meaning === 'instant') return { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' }
+      if (type.meaning === 'instant')
+        return { type: 'INT64', converted_type: hasMilliseconds ? 'TIMESTAMP_MILLIS' : 'TIMESTAMP_MICROS' }
       return { type: 'INT64', logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC: false } }
     case 'timestamptz':
       return {

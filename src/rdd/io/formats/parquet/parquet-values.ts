@@ -10,13 +10,19 @@ export interface ParquetValueOptions {
    * @default 'number'
    */
   decimals?: 'number' | 'string'
-  /** Timestamps become Dates, rounded down to the millisecond. `'date'` turns off the warning about lost digits. */
+  /** Timestamps become Dates, whose further digits a save keeps. `'date'` rounds them down to the millisecond for good. */
   dates?: 'date'
   /**
    * The type of binary columns that are not annotated as strings: a Uint8Array, or a string decoded as UTF-8.
    * @default 'bytes'
    */
   binary?: 'bytes' | 'string'
+}
+
+/** The same in a plan. */
+export interface PlannedValueOptions extends ParquetValueOptions {
+  /** A `Date` gets the remainder of its timestamp. The plans of 0.8.0 lack this, and round down. */
+  keepsRemainders?: boolean
 }
 
 /** Converts a stored value to its row value. */

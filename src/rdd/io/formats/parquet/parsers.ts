@@ -1,8 +1,7 @@
 import type { ParquetParsers } from 'hyparquet'
-import type { FileInput } from '../file-input.ts'
+import { dateOfTimestamp } from '../../../../base/date-remainder.ts'
 import { parseJsonLine } from '../json-line.ts'
-import { millisecondsFor } from '../stored-values.ts'
-import type { ParquetOptions } from './parquet-options.ts'
+import type { PlannedValueOptions } from './parquet-values.ts'
 
 /** The library's parser rounds large integers in JSON. A byte-order mark is part of a value. */
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -11,15 +10,10 @@ export const PARSERS = {
   jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && parseJsonLine(UTF8.decode(bytes)),
 }
 
-export function parsersOf(
-  column: string,
-  options: ParquetOptions,
-  input: FileInput,
-): Partial<ParquetParsers> {
-  const toMs = millisecondsFor(column, options, input)
+export function parsersOf({ keepsRemainders = false }: PlannedValueOptions): Partial<ParquetParsers> {
   return {
     ...PARSERS,
-    timestampFromMicroseconds: micros => new Date(toMs(micros, 1_000n)),
-    timestampFromNanoseconds: nanos => new Date(toMs(nanos, 1_000_000n)),
+    timestampFromMicroseconds: micros => dateOfTimestamp(micros, 1_000n, keepsRemainders),
+    timestampFromNanoseconds: nanos => dateOfTimestamp(nanos, 1_000_000n, keepsRemainders),
   }
 }

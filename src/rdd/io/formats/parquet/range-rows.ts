@@ -41,8 +41,7 @@ export async function* rangeRows(
     compressors,
     checksums: input.drops?.ignoresCorruptFiles === true,
     options,
-    parsersOf: column => parsersOf(column, options, input),
-    warn: (topic, text) => input.warn(topic, text),
+    parsers: parsersOf(options),
   }
   for (const group of matchingGroups(groups, layout, input)) yield* groupRows(group, opened, layout, reading)
 }

@@ -1,10 +1,17 @@
 import type { DecodedArray } from 'hyparquet'
+import { copyDate, dateWithRemainder } from '../../../../base/date-remainder.ts'
 import { selectionAt, type FieldSelection, type Selection } from '../../../../rows/selection.ts'
 import { BIGINT, type TypedColumn } from '../../../../rows/types/data-type.ts'
 import { parseDeltaScalar, type DeltaScalar } from '../../../../rows/types/delta-types.ts'
 import { isSameType } from '../../../../rows/types/duckdb-types.ts'
 import type { ColumnMapping, DeletionVector } from '../../../plan/fragment.ts'
-import { decimalOf, safeNumber, type Convert, type ParquetValueOptions } from './parquet-values.ts'
+import {
+  decimalOf,
+  safeNumber,
+  type Convert,
+  type ParquetValueOptions,
+  type PlannedValueOptions,
+} from './parquet-values.ts'
 import type { StoredName } from './stored-names.ts'
 
 /**
@@ -157,14 +164,14 @@ export function partitionValue(
   const type = typeof shape === 'string' ? parseDeltaScalar(shape) : undefined
   if (text === null || type === undefined) return () => null
   const value = parseValue({ name, type }, text, options)
-  if (value instanceof Date) return () => new Date(value.getTime())
+  if (value instanceof Date) return () => copyDate(value)
   return value instanceof Uint8Array ? () => new Uint8Array(value) : () => value
 }
 
 function parseValue(
   { name, type }: TypedColumn<DeltaScalar>,
   text: string,
-  options: ParquetValueOptions,
+  options: PlannedValueOptions,
 ): unknown {
   switch (type.kind) {
     case 'text':
@@ -183,10 +190,13 @@ function parseValue(
       return decimalOf(type.scale, options.decimals ?? 'number', name)(digits)
     }
     case 'date':
-    case 'timestamptz':
       return new Date(text)
     case 'timestamp':
-      return new Date(`${text}Z`)
+    case 'timestamptz': {
+      const digits = (options.keepsRemainders && /\.\d{3}(\d{1,6})/.exec(text)?.[1]) || ''
+      const ms = Date.parse(type.kind === 'timestamp' ? `${text}Z` : text)
+      return dateWithRemainder(ms, Number(digits.padEnd(6, '0')))
+    }
     case 'blob': {
       const bytes = Buffer.from(text.replaceAll('\\x', ''), 'hex')
       return options.binary === 'string' ? bytes.toString() : bytes

@@ -45,6 +45,10 @@ export function isRecord(row: unknown): row is Record<string, unknown> {
   return Object.prototype.toString.call(row) === '[object Object]'
 }
 
+export function isNestedKind(kind: ColumnKind): boolean {
+  return kind !== null && typeof kind === 'object'
+}
+
 export function isTemporalKind(kind: ColumnKind): boolean {
   return TEMPORAL_KINDS.has(kind)
 }

@@ -1,8 +1,11 @@
-import type { ColumnTypes } from '../../../../rows/types/declared-types.ts'
+import { remainderOf } from '../../../../base/date-remainder.ts'
+import { isInstant } from '../../../../rows/types/data-type.ts'
+import { parseDeclaredType, type ColumnTypes } from '../../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../../task/stream-step.ts'
 import {
   commonKind,
   holds,
+  isNestedKind,
   isOpen,
   isRecord,
   isTemporalKind,
@@ -12,6 +15,7 @@ import {
   type ColumnKind,
   type ScalarKind,
 } from './column-kinds.ts'
+import { commonOrJson, withNestedOrJson } from './json-fallback.ts'
 import { hasTemporalColumns } from './temporal-columns.ts'
 
 export { isRecord }
@@ -26,6 +30,10 @@ export interface RowSchema {
   rows?: number
   /** The size of each column in Parquet files, if `packGroups` has encoded all rows. */
   columnBytes?: Map<string, number> | undefined
+  /** A column that may be a TIMESTAMP of instants has a `Date` with a remainder. */
+  hasMicroseconds?: true
+  /** As in `Inference`. */
+  fallsBackToJson?: true
 }
 
 /** How the types of columns are inferred. */
@@ -33,6 +41,10 @@ export interface Inference {
   /** These are not inferred. */
   types: ColumnTypes
   nested: boolean
+  /** With `nested`: a column whose values have several shapes is JSON, instead of taking the first. */
+  fallsBackToJson?: boolean | undefined
+  /** Then the arrays and objects of these columns are always JSON. The names are in lower case. */
+  jsonColumns?: readonly string[] | undefined
   /** Those of `types` that the user has named. */
   declared: readonly string[]
   /** `Temporal` values may be dates and timestamps. In the plans of 0.8.0, which lack this, they are text. */
@@ -55,15 +67,20 @@ export class SchemaInferrer {
   #columnBytes: RowSchema['columnBytes'] = new Map()
   #isSimple = true
   #hasChanged = false
+  /** The columns that have had a `Date` with a remainder. */
+  readonly #withRemainders = new Set<string>()
+  #hasMicroseconds = false
+  #fallsBackToJson: boolean
 
   /** @param inference Absent for CSV, and in the plans of releases that know no kind `text`. */
   constructor(inference?: Inference) {
     this.#inference = inference
+    this.#fallsBackToJson = inference?.fallsBackToJson === true
   }
 
   /**
-   * False once a column is nested, or has `Temporal` values or values of several types, so that other partitions or the
-   * destination may decide how to store them.
+   * False once a column is nested, or has `Temporal` values, microseconds or values of several types, so that other
+   * partitions or the destination may decide how to store them.
    */
   get isSimple(): boolean {
     return this.#isSimple
@@ -87,6 +104,7 @@ export class SchemaInferrer {
           names[place] = name
           kinds[place] = kind
         }
+        if (kind === 'date' && value instanceof Date && remainderOf(value) !== 0) this.#addRemainder(name)
         place++
       }
     } else if (row !== null && row !== undefined) {
@@ -95,7 +113,9 @@ export class SchemaInferrer {
     return this.#hasChanged
   }
 
-  merge({ columns, longest, rows, columnBytes }: RowSchema): void {
+  merge({ columns, longest, rows, columnBytes, hasMicroseconds, fallsBackToJson }: RowSchema): void {
+    this.#fallsBackToJson ||= fallsBackToJson === true
+    this.#hasMicroseconds ||= hasMicroseconds === true
     if (columnBytes === undefined) this.#columnBytes = undefined
     for (const [name, bytes] of columnBytes ?? [])
       this.#columnBytes?.set(name, bytes + (this.#columnBytes.get(name) ?? 0))
@@ -109,6 +129,8 @@ export class SchemaInferrer {
       columns: [...this.#columns],
       longest: this.#longest,
       ...(this.#rows !== undefined && { rows: this.#rows, columnBytes: this.#columnBytes }),
+      ...(this.#hasMicroseconds && { hasMicroseconds: true }),
+      ...(this.#fallsBackToJson && { fallsBackToJson: true }),
     }
   }
 
@@ -116,22 +138,40 @@ export class SchemaInferrer {
     return !isOpen(this.#columns.get(name) ?? null)
   }
 
+  /** Whether the values of a column so far need no list, struct or map, although `nested` is on. */
+  hasFallenBack(name: string): boolean {
+    return this.#fallsBackToJson && !isNestedKind(this.#columns.get(name) ?? null)
+  }
+
   #addValue(name: string, value: unknown, kind: ScalarKind | null): void {
     if (this.#inference === undefined) return this.#addKind(name, kind === 'text' ? 'object' : kind)
-    const { nested, types, temporal = false } = this.#inference
+    const { nested, types, temporal = false, jsonColumns } = this.#inference
     if (Object.hasOwn(types, name)) return this.#addKind(name, kind)
     const before = this.#columns.get(name)
-    const after = nested
-      ? withNested(before ?? null, value, name, temporal)
-      : commonKind(before ?? null, kind, name)
+    const widen = this.#fallsBackToJson ? withNestedOrJson : withNested
+    const after =
+      nested && !jsonColumns?.includes(name.toLowerCase())
+        ? widen(before ?? null, value, name, temporal)
+        : commonKind(before ?? null, kind, name)
     const isSimple = this.#isSimple && holds(after, kind) && !isTemporalKind(kind)
     this.#hasChanged ||= after !== before || isSimple !== this.#isSimple
     this.#isSimple = isSimple
     this.#columns.set(name, after)
   }
 
+  #addRemainder(name: string): void {
+    if (this.#withRemainders.has(name)) return
+    this.#withRemainders.add(name)
+    const { types = {} } = this.#inference ?? {}
+    if (Object.hasOwn(types, name) && !isInstant(parseDeclaredType(name, types[name]!))) return
+    this.#hasMicroseconds = true
+    this.#hasChanged ||= this.#isSimple
+    this.#isSimple = false
+  }
+
   #addKind(name: string, kind: ColumnKind): void {
-    this.#columns.set(name, commonKind(this.#columns.get(name) ?? null, kind, name))
+    const common = this.#fallsBackToJson ? commonOrJson : commonKind
+    this.#columns.set(name, common(this.#columns.get(name) ?? null, kind, name))
   }
 }
 
@@ -160,8 +200,11 @@ export function lookAtRows(rows: number, open: readonly string[], inference?: In
         sampled++
       }
       const isEnough = sampled >= rows && open.every(name => inferrer.hasKind(name))
-      // Any later value may have nanoseconds, of which a save warns.
-      if (isEnough && !hasTemporalColumns(inferrer.schema())) break
+      if (!isEnough) continue
+      // Any later value may have nanoseconds, of which a save warns, or a further field or another shape.
+      const seen = inferrer.schema()
+      const mayChange = seen.fallsBackToJson && seen.columns.some(([, kind]) => isNestedKind(kind))
+      if (!mayChange && !hasTemporalColumns(seen)) break
     }
     yield [inferrer.schema()]
   }

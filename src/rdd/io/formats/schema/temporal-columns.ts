@@ -6,7 +6,7 @@ import { isTemporalKind, type ColumnKind } from './column-kinds.ts'
 
 type Seen = { columns: [name: string, kind: ColumnKind][] }
 
-/** The columns to which a write adds rows. They are looked up only if there are `Temporal` values. */
+/** The columns to which a write adds rows. They are looked up only for `Temporal` values, arrays and objects. */
 export type StoredColumnsOf = () => Promise<readonly TypedColumn[]>
 
 export function hasTemporalColumns({ columns }: Seen): boolean {
@@ -49,17 +49,17 @@ function fitted(kind: ColumnKind, stored: DataType | undefined): ColumnKind {
   return { of: kind.of, children: new Map(children) }
 }
 
-function partOf(type: DataType, child: string): DataType | undefined {
+export function partOf(type: DataType, child: string): DataType | undefined {
   if (type.kind === 'list') return type.item
   if (type.kind === 'map') return child === 'key' ? type.key : type.value
   return type.kind === 'struct' ? typeNamed(type.fields, child) : undefined
 }
 
-function typeNamed(columns: readonly TypedColumn[], name: string): DataType | undefined {
+export function typeNamed(columns: readonly TypedColumn[], name: string): DataType | undefined {
   return columns.find(each => each.name.toLowerCase() === name.toLowerCase())?.type
 }
 
-function hasKind(kind: ColumnKind, test: (kind: ColumnKind) => boolean): boolean {
+export function hasKind(kind: ColumnKind, test: (kind: ColumnKind) => boolean): boolean {
   if (kind === null || typeof kind === 'string') return test(kind)
   return kind.children.values().some(child => hasKind(child, test))
 }

@@ -1,4 +1,5 @@
 import type { DecodedArray } from 'hyparquet'
+import { copyDate } from '../../../../../base/date-remainder.ts'
 import { RunDecoder, viewOf } from './packed-integers.ts'
 import { freeBuffer } from './page-memory.ts'
 import { checkEnd, valueReader, widthOf, type LeafType, type ValueReader } from './page-values.ts'
@@ -108,7 +109,7 @@ function offsetsOf(page: Uint8Array, length: number): Uint32Array {
 
 /** Rows must not share the objects of a dictionary, because a function may change them. */
 function copyOf(value: unknown): unknown {
-  if (value instanceof Date) return new Date(value)
+  if (value instanceof Date) return copyDate(value)
   if (value instanceof Uint8Array) return new Uint8Array(value)
   return typeof value === 'object' ? structuredClone(value) : value
 }

@@ -33,6 +33,8 @@ export interface SchemaPlace {
   toJson: (value: unknown, path: readonly string[]) => string
   /** Refuses a map with two keys that are stored alike, such as equal Dates. Parquet allows that, but DuckDB does not. */
   hasUniqueKeys?: boolean
+  /** A TIMESTAMP of instants is stored in milliseconds, instead of microseconds. */
+  hasMilliseconds?: boolean
 }
 
 /** A value that does not fit its type. */
@@ -133,9 +135,9 @@ function leafWriter(
   place: SchemaPlace,
   presence: 'OPTIONAL' | 'REQUIRED',
 ): ColumnWriter {
-  const { path, definition, toJson } = place
-  const put = encoderOf(type)
-  const element = { name: path.at(-1)!, repetition_type: presence, ...parquetElement(type) }
+  const { path, definition, toJson, hasMilliseconds = false } = place
+  const put = encoderOf(type, hasMilliseconds)
+  const element = { name: path.at(-1)!, repetition_type: presence, ...parquetElement(type, hasMilliseconds) }
   const definitionMax = presence === 'OPTIONAL' ? definition + 1 : definition
   const leaf = new LeafColumn({ element, path, definitionMax, repetitionMax: place.repetition })
   const isJson = type.kind === 'json'

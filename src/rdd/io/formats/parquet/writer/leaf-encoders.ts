@@ -1,3 +1,4 @@
+import { remainderOf } from '../../../../../base/date-remainder.ts'
 import { asDate, isTemporalTime, microsecondsOf, temporalType } from '../../../../../base/temporal.ts'
 import type { DecimalType } from '../../../../../rows/types/data-type.ts'
 import type { DeclaredScalar } from '../../../../../rows/types/declared-types.ts'
@@ -21,8 +22,8 @@ const EXACT_BELOW = 1e15
 /** The rounding error that arithmetic may have left in a number, as for writes to tables: 0.1 + 0.2 is 0.3. */
 const TOLERANCE = 2e-15
 
-/** The encoder of JSON is given JSON text. */
-export function encoderOf(type: DeclaredScalar): LeafEncoder {
+/** The encoder of JSON is given JSON text. @param hasMilliseconds That is the unit of a TIMESTAMP of instants. */
+export function encoderOf(type: DeclaredScalar, hasMilliseconds: boolean): LeafEncoder {
   switch (type.kind) {
     case 'boolean':
       return putBoolean
@@ -42,7 +43,8 @@ export function encoderOf(type: DeclaredScalar): LeafEncoder {
     case 'date':
       return putDays
     case 'timestamp':
-      return type.meaning === 'instant' ? putMilliseconds : microseconds({ acceptsOffset: false })
+      if (type.meaning !== 'instant') return microseconds({ acceptsOffset: false })
+      return hasMilliseconds ? putMilliseconds : microseconds({ acceptsOffset: true })
     case 'timestamptz':
       return microseconds({ acceptsOffset: true })
   }
@@ -143,8 +145,8 @@ function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncode
       ms,
       micros = 0,
       offsetMs = 0,
-    } = value instanceof Date ? { ms: value.getTime() } : parseTime(value)
-    if (Number.isNaN(ms) || (offsetMs !== 0 && !acceptsOffset)) return false
+    } = value instanceof Date ? { ms: value.getTime(), micros: remainderOf(value) / 1_000 } : parseTime(value)
+    if (Number.isNaN(ms) || !Number.isInteger(micros) || (offsetMs !== 0 && !acceptsOffset)) return false
     const total = 1_000 * ms + micros
     leaf.addInt64(Math.abs(total) < 2 ** 52 ? total : 1_000n * BigInt(ms) + BigInt(micros))
     return true
@@ -153,7 +155,7 @@ function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncode
 
 /** NaN unless the value is a time in whole milliseconds. */
 function millisecondsOf(value: unknown): number {
-  if (value instanceof Date) return value.getTime()
+  if (value instanceof Date) return remainderOf(value) === 0 ? value.getTime() : NaN
   if (isTemporalTime(value)) {
     const { date, restNs } = asDate(value)
     return restNs === 0 ? date.getTime() : NaN

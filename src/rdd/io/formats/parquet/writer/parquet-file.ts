@@ -2,6 +2,7 @@ import { ByteWriter } from 'hyparquet-writer'
 import { PIECE_BYTES } from '../../../../plan/fragment.ts'
 import type { EncodedGroup } from './row-group.ts'
 import { writeMetadata } from '../hyparquet-internals.ts'
+import { INSTANT_KEY } from '../parquet-types.ts'
 import type { RowGroup, SchemaElement } from './metadata.ts'
 
 const MAGIC = Buffer.from('PAR1')
@@ -9,11 +10,14 @@ const MAGIC = Buffer.from('PAR1')
 /** Lays out row groups as a Parquet file. Its methods return the next bytes of the file. */
 export class ParquetLayout {
   readonly #schema: SchemaElement[]
+  readonly #instants: readonly string[]
   readonly #groups: RowGroup[] = []
   #offset = BigInt(MAGIC.length)
 
-  constructor(schema: SchemaElement[]) {
+  /** @param instants The columns to mark with `INSTANT_KEY`. */
+  constructor(schema: SchemaElement[], instants: readonly string[] = []) {
     this.#schema = schema
+    this.#instants = instants
   }
 
   /** @param group Its columns are those of the schema, in order. */
@@ -43,6 +47,9 @@ export class ParquetLayout {
       schema: this.#schema,
       num_rows: this.#groups.reduce((sum, group) => sum + group.num_rows, 0n),
       row_groups: this.#groups,
+      ...(this.#instants.length > 0 && {
+        key_value_metadata: this.#instants.map(name => ({ key: INSTANT_KEY + name, value: '' })),
+      }),
       metadata_length: 0,
     })
     return Buffer.concat([...this.#head(), footer.getBytes(), MAGIC])

@@ -2,6 +2,7 @@ import { parquetReadObjects } from 'hyparquet'
 import { asWritten, type Warner } from '../../json-values.ts'
 import { COMPRESSORS } from '../codecs.ts'
 import { PARSERS } from '../parsers.ts'
+import type { SchemaElement } from './metadata.ts'
 import { ParquetLayout } from './parquet-file.ts'
 import { RowGroupWriter, type EncodedGroup, type GroupOptions } from './row-group.ts'
 
@@ -12,8 +13,8 @@ const TEXT_PARSERS = {
 }
 
 /**
- * Fits a row group that was encoded before the types of all partitions were known. Only the columns whose type has changed
- * are encoded again. These were inferred and are not nested, so reading them loses nothing.
+ * Fits a row group that was encoded before the types of all partitions were known. Only the columns whose type or unit has
+ * changed are encoded again.
  * @throws TypeError for a value that does not fit
  */
 export async function retypedGroup(
@@ -22,7 +23,12 @@ export async function retypedGroup(
   task: Warner,
 ): Promise<EncodedGroup> {
   const { rows, columns } = group
-  const changed = Object.entries(options.columns).filter(([name, type]) => columns.get(name)?.type !== type)
+  const isTooCoarse = ({ converted_type: unit }: SchemaElement): boolean =>
+    options.hasMicroseconds === true && unit === 'TIMESTAMP_MILLIS'
+  const changed = Object.entries(options.columns).filter(([name, type]) => {
+    const column = columns.get(name)
+    return column?.type !== type || column.elements.some(isTooCoarse)
+  })
   const names = new Set(changed.map(([name]) => name))
   const writer = new RowGroupWriter({ ...options, columns: Object.fromEntries(changed) }, task)
   if (changed.length > 0) {

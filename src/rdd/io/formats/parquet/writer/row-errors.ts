@@ -1,6 +1,8 @@
+import { exactIsoText, remainderOf } from '../../../../../base/date-remainder.ts'
 import { describeTemporal, isTemporal, isTemporalTime } from '../../../../../base/temporal.ts'
 import { scalarKind, typeOfKind } from '../../schema/column-kinds.ts'
 import {
+  isAnyTimestamp,
   isDateOrTimestamp,
   isInstant,
   isNumeric,
@@ -47,11 +49,26 @@ export function rowError({ value, path, field, message, scalar }: Mismatch, targ
   const declare = (name: string): string =>
     isScalar(type) ? `use ${example(target, column, name)}` : `declare it as ${name}`
   const reason =
+    (scalar && remainderRemedy(scalar, value, declare)) ??
     (scalar && driverRemedy(scalar, value, declare)) ??
     (isScalar(type) ? remedy : isInferred ? `${message}; ${remedy}` : message)
   const fault = `${operator}(): column "${column}" is ${typeName} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}`
   if (target.advises === false) return new TypeError(isScalar(type) ? fault : `${fault}: ${message}`)
   return new TypeError(`${fault}: ${reason}`)
+}
+
+/** For a `Date` that carries more digits than its type holds. */
+function remainderRemedy(
+  type: DataType,
+  value: unknown,
+  declare: (type: string) => string,
+): string | undefined {
+  const ns = value instanceof Date && isAnyTimestamp(type) ? remainderOf(value) : 0
+  if (ns === 0) return undefined
+  const toRound = `read it with { dates: 'date' } to round it down to milliseconds`
+  return ns % 1_000 === 0
+    ? `${declare('TIMESTAMPTZ')} to keep its microseconds, or ${toRound}`
+    : `only SQL keeps nanoseconds: select its epoch_ns() there, or ${toRound}`
 }
 
 /** For the values that database drivers return: numbers as text, and days as local midnight. */
@@ -96,7 +113,7 @@ function described(value: unknown): string {
     case 'object':
       if (isTemporal(value)) return `the ${describeTemporal(value)}`
       if (value instanceof Date)
-        return Number.isNaN(value.getTime()) ? 'an invalid date' : `the date ${value.toISOString()}`
+        return Number.isNaN(value.getTime()) ? 'an invalid date' : `the date ${exactIsoText(value)}`
       return `${Array.isArray(value) ? 'an array' : 'an object'}, ${writtenText(value)?.slice(0, 80) ?? abbreviate(value)},`
     case 'number':
     case 'bigint':

@@ -33,6 +33,8 @@ export interface GroupOptions extends RowTarget {
   rowGroupRows: number | undefined
   /** The columns whose types the user has chosen. @default all */
   declared?: readonly string[] | undefined
+  /** As in `PlannedParquet`. */
+  hasMicroseconds?: boolean | undefined
 }
 
 /** One column of a row group, with a chunk for each of its leaves. */
@@ -76,7 +78,13 @@ export class RowGroupWriter {
       return writtenText(written)!
     }
     this.#options = options
-    this.#place = { path: [], definition: 0, repetition: 0, toJson }
+    this.#place = {
+      path: [],
+      definition: 0,
+      repetition: 0,
+      toJson,
+      hasMilliseconds: !options.hasMicroseconds,
+    }
     this.retype(options.columns)
   }
 
