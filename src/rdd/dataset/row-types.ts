@@ -6,12 +6,15 @@ import {
   BLOB,
   BOOLEAN,
   containsType,
+  DECIMAL_DIGITS_MAX,
+  decimalType,
   DOUBLE,
   FLOAT,
   INSTANT,
   INTEGER,
   isScalar,
   JSON_TEXT,
+  scaleOf,
   SMALLINT,
   VARCHAR,
   type DataType,
@@ -23,6 +26,7 @@ import {
   parseDeclaredType,
   type ColumnTypes,
 } from '../../rows/types/declared-types.ts'
+import { wholeDigitsOf } from '../../rows/types/delta-types.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
 import { fileTypes } from '../io/formats/parquet/file-types.ts'
@@ -143,11 +147,20 @@ async function sourceTypes(
 function agreedTypes(schemas: readonly TypedColumn[][]): Map<string, DataType> {
   const agreed = new Map<string, DataType>()
   for (const [name, columns] of Map.groupBy(schemas.flat(), column => column.name)) {
-    const first = withWiderItems(columns[0]!.type)
-    if (isDeclarable(first) && columns.every(({ type }) => isSameType(first, withWiderItems(type))))
-      agreed.set(name, first)
+    const types = columns.map(({ type }) => withWiderItems(type))
+    const first = types[0]!
+    const common = types.every(type => isSameType(first, type)) ? first : commonDecimal(types)
+    if (common !== undefined && isDeclarable(common)) agreed.set(name, common)
   }
   return agreed
+}
+
+/** The decimal with the digits and places of all these. The writer refuses a value that needs more than 38 digits. */
+function commonDecimal(types: readonly DataType[]): DataType | undefined {
+  const exact = types.filter(type => type.kind === 'decimal' || type.kind === 'integer')
+  if (exact.length < types.length || !exact.some(({ kind }) => kind === 'decimal')) return undefined
+  const scale = Math.max(...exact.map(scaleOf))
+  return decimalType(Math.min(Math.max(...exact.map(wholeDigitsOf)) + scale, DECIMAL_DIGITS_MAX), scale)
 }
 
 /** The writer has no unsigned integers. Inference finds a number type for a column of them, but makes JSON of a list. */

@@ -14,6 +14,7 @@ import {
   TINYINT,
   VARCHAR,
   type DecimalType,
+  type IntegerType,
   type ScalarType,
 } from './data-type.ts'
 import type { DeclaredScalar } from './declared-types.ts'
@@ -118,4 +119,12 @@ export function lengthLimitsIn(declared: string): (LengthLimit | undefined)[] {
   return Array.from(declared.matchAll(DECLARED_STRING), ([name, kind, length]) =>
     kind === undefined ? undefined : { name, length: Number(length), isPadded: kind === 'char' },
   )
+}
+
+/** The digits of the largest integer, by bits. */
+const INTEGER_DIGITS = { 8: 3, 16: 5, 32: 10, 64: 19, 128: 39 } as const
+
+/** The most digits that a value has before its point. */
+export function wholeDigitsOf(type: IntegerType | DecimalType): number {
+  return type.kind === 'integer' ? INTEGER_DIGITS[type.bits] : type.precision - type.scale
 }

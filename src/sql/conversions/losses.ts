@@ -273,12 +273,6 @@ export const LOSSES = {
     occurs: () => 'true',
     ways: { write: 'warn-by-type' },
   },
-  /** A `Date` → '2026-01-22 10:00:00' */
-  zone: {
-    applies: (from, to) => isInstant(from) && to.kind === 'text',
-    occurs: () => 'true',
-    ways: { write: 'warn-by-type' },
-  },
   /** true → 1 */
   truth: {
     applies: (from, to) => from.kind === 'boolean' && isNumeric(to),

@@ -5,6 +5,7 @@ import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
+import { lacksValues, UNTYPED_MARK } from '../delta/write/wider-types.ts'
 import { isDay } from '../duckdb/instants.ts'
 import { folded, identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
@@ -191,7 +192,11 @@ function rowsOf(cursor: Cursor): Tokens[][] {
 
 function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (DataType | undefined)[] {
   const wanted = names?.map(name => fields.find(field => folded(field.name) === folded(name))) ?? fields
-  return wanted.map(field => field && dataTypeOf(field.type))
+  return wanted.map(
+    field =>
+      field &&
+      (UNTYPED_MARK in field.metadata ? { kind: 'text', meaning: 'no-values' } : dataTypeOf(field.type)),
+  )
 }
 
 /**
@@ -223,6 +228,8 @@ function castsOf(
     // A column of NULLs would be an INTEGER.
     if (type !== undefined && values.length === 0)
       return items.flatMap(item => wrapping(item, 'CAST(', ` AS ${sqlName(type)})`))
+    // An untyped column takes the type of its first values.
+    if (type !== undefined && lacksValues(type) && others.length === values.length) return []
     // The write converts a single value itself, and warns of a number.
     if (type?.kind === 'text' && values.length === 1) return []
     if (type?.kind === 'text')

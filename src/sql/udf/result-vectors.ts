@@ -76,7 +76,7 @@ function listEntries({ api, vector }: Target, leaf: LeafColumn, depth: typeof TO
 function fillLeaf(target: Target, type: DeclaredScalar, leaf: LeafColumn, sources: Int32Array): void {
   const entries = target.strings.entriesOf(leaf)
   if (entries !== undefined) return copyValues(target, entries, sources, ENTRY_BYTES)
-  const { bytes, view, length, values } = leaf
+  const { bytes, length, values } = leaf
   if (values === 0) return
   const step = length / values
   // Parquet's 128-bit values are big-endian. DuckDB flips the first bit of a UUID, to sort it as a signed integer.

@@ -1,11 +1,8 @@
-import { isNumeric, scaleOf, type DecimalType, type IntegerType } from '../../../rows/types/data-type.ts'
-import type { DeltaScalar } from '../../../rows/types/delta-types.ts'
+import { isNumeric, scaleOf } from '../../../rows/types/data-type.ts'
+import { wholeDigitsOf, type DeltaScalar } from '../../../rows/types/delta-types.ts'
 import { scalarOf, type DeltaType } from './schema.ts'
 
 /** The changes of a column's type that keep its values. */
-
-/** The digits of the largest integer, by bits. */
-const INTEGER_DIGITS = { 8: 3, 16: 5, 32: 10, 64: 19, 128: 39 } as const
 
 /**
  * Whether `to` is `from`, or a wider type of the same kind. Its structs may have more fields. DOUBLE counts as wider
@@ -38,9 +35,4 @@ function isWiderScalar(from: DeltaScalar | undefined, to: DeltaScalar | undefine
   if (to.kind === 'integer') return from.kind === 'integer' && from.bits <= to.bits
   if (to.kind !== 'decimal' || from.kind === 'float') return false
   return scaleOf(from) <= to.scale && wholeDigitsOf(from) <= wholeDigitsOf(to)
-}
-
-/** The most digits that a value has before its point. */
-export function wholeDigitsOf(type: IntegerType | DecimalType): number {
-  return type.kind === 'integer' ? INTEGER_DIGITS[type.bits] : type.precision - type.scale
 }

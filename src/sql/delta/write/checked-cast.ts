@@ -2,6 +2,7 @@ import {
   DECIMAL_DIGITS_MAX,
   FLOAT,
   isDateOrTimestamp,
+  isInstant,
   isJsNumber,
   isScalar,
   transformType,
@@ -26,6 +27,7 @@ import { LOSSES, lossesOf, type Way } from '../../conversions/losses.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { withLists } from '../../duckdb/sql-types.ts'
+import { instantText } from '../../duckdb/value-text.ts'
 import { jsonText } from '../../duckdb/json-value.ts'
 import { ambiguityError } from '../../meanings/ambiguous-texts.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
@@ -212,6 +214,7 @@ function adviceFor(conversion: Conversion, target: Target, to: DeltaScalar): str
 
 function asText({ value, type }: Source, depth: number): string {
   if (isContainer(type)) return jsonText(value, type, depth)
+  if (isInstant(type)) return instantText(value)
   return isJsNumber(type) ? `regexp_replace(${value}::VARCHAR, '[.]0$', '')` : `${value}::VARCHAR`
 }
 
@@ -247,8 +250,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
   const { value, type } = source
   if (type === JSON_PART) {
     const { fits, opened } = openedJson(value, to)
-    const advice =
-      to.type === 'struct' ? '; mergeSchema adds fields only from structs, as with nested: true' : ''
+    const advice = to.type === 'struct' ? '; mergeSchema adds fields only from structs, not from JSON' : ''
     return checked(
       source,
       target,

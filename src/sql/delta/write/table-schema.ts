@@ -40,7 +40,7 @@ function structFields(members: readonly TypedColumn[], column?: string): Field[]
   })
 }
 
-function deltaTypeOf(type: DataType, column: string): DeltaType {
+export function deltaTypeOf(type: DataType, column: string): DeltaType {
   switch (type.kind) {
     case 'list':
       return { type: 'array', elementType: deltaTypeOf(type.item, column), containsNull: true }

@@ -6,13 +6,14 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
-import { fieldNamed } from '../log/schema.ts'
+import { fieldNamed, holdsText, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { withReruns, type ReadSet } from '../commit/conflicts.ts'
 import { asVacuumConflict } from '../commit/vacuum-conflicts.ts'
 import { partitionKey } from './partition-values.ts'
-import { overwriteWarning, skipWarning } from './save-warnings.ts'
+import { withKeptTypes } from './kept-types.ts'
+import { skipWarning } from './save-warnings.ts'
 import {
   mergedSchema,
   newSchema,
@@ -22,8 +23,9 @@ import {
   type ColumnMatch,
   type TableSchema,
 } from './table-layout.ts'
+import { deltaTypeOf } from './table-schema.ts'
 import { Transaction, type TableRows, type WriteContext } from './transaction.ts'
-import { checkTyped, withWidening, type Widener } from './wider-types.ts'
+import { checkTyped, hasUntypedColumns, mayBeNull, withWidening, type Widener } from './wider-types.ts'
 import type { CommitStamp, WriteTxn } from './write-txn.ts'
 import { checkWritable } from './writer-features.ts'
 import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
@@ -103,7 +105,13 @@ export async function writeRows(
     withWidening(attempt, widen).catch(async (error: unknown) => {
       throw isRerun || write.isStatement ? await asVacuumConflict(error, lastBase, context) : error
     })
-  return await (isRerun && !write.isStatement ? withReruns(widening, context) : widening())
+  if (write.isStatement) return await widening()
+  // Another append may give a column its first type, which must not fail this one.
+  return await withReruns(
+    widening,
+    context,
+    async () => isRerun || (write.mode === 'append' && hasUntypedColumns(lastBase)),
+  )
 }
 
 /** Whether it is one of a series of saves, of which a later one can create the table. */
@@ -191,13 +199,21 @@ function definedSchema(
 ): TableSchema {
   const { partitionBy = base?.metadata.partitionColumns ?? [], notNull = [] } = write
   const schema = newSchema(columns, partitionBy, notNull)
-  return base === undefined && !write.isStatement ? withUntypedMarks(schema, columns) : schema
+  if (write.isStatement) return schema
+  const marked = withUntypedMarks(schema, columns)
+  return base === undefined ? marked : withKeptTypes(marked, columns, base)
 }
 
 /** The columns of a table that a write keeps. @throws NarrowTable */
 function keptSchema(base: Snapshot, write: TableWrite, columns: readonly GivenColumn[]): TableSchema {
-  const hasHadRows = base.files.size > 0 || base.tombstones.size > 0
-  if (write.mergeSchema || (!hasHadRows && isIncremental(write))) checkTyped(base, columns)
+  const { match = 'name' } = write
+  const names = (match === 'name' ? columns : base.fields).map(({ name }) => name)
+  const targets = typeof match === 'object' && !('updates' in match) ? match : names
+  // A file's values would be read as text for a text column, so the write itself could not tell their type.
+  checkTyped(
+    base,
+    columns.flatMap(({ type }, at) => (mayBeNull(type) ? [] : { name: targets[at] ?? '', type })),
+  )
   return mergedSchema(schemaOf(base), write.mergeSchema ? columns : [])
 }
 
@@ -218,8 +234,11 @@ async function writeOnce(
   const isDefining = base === undefined || (replacesSchema(write) && columns.length > 0)
   const schema = isDefining ? definedSchema(base, write, columns) : keptSchema(base, write, columns)
   using transaction = new Transaction(context, path, base, write.mergeSchema)
-  // The first of several batches is stored like the later ones.
-  const written = isDefining && mode !== 'append' ? { ...rows, origins: await unitedWithText(rows) } : rows
+  const keepsText = (field: Field, at: number): boolean =>
+    holdsText(field.type) && deltaTypeOf(columns[at]!.type, field.name) !== field.type
+  // The first of several batches is stored like the later ones, and so are rows for a text column that stays.
+  const isAsQueried = isDefining && mode !== 'append' && !schema.fields.some(keepsText)
+  const written = isAsQueried ? { ...rows, origins: await unitedWithText(rows) } : rows
   const rowCount =
     columns.length === 0 ? 0 : await transaction.write(written, schema, isDefining ? 'position' : match)
   const changesTable =
@@ -246,9 +265,6 @@ async function writeOnce(
     ...replacement,
   })
   if (version === undefined) return undefined
-  const isRedefined = base !== undefined && isDefining && write.notNull === undefined
-  const warning = isRedefined && overwriteWarning(base, transaction.written(schema), columns)
-  if (warning) context.warn(warning)
   return { version, rowCount, skipped: false }
 }
 

@@ -15,17 +15,7 @@ export function numbersWarning(path: string, field: Field, type: DataType): stri
   if (duckTypeOf(better) === own) return undefined
   return (
     `column "${field.name}" of ${path} is ${own}, so its new ${sqlName(type)} values are stored as text, in which '9' > '100': ` +
-    `write strings, or change its type with ${alterStatement(path, { path: [field.name], type: better })}. ` +
-    `The option types declares a column that is null in the first save`
-  )
-}
-
-/** The warning for a text column that gets instants, which SQL in UTC spells without their zone. */
-export function zoneWarning(path: string, field: Field, type: DataType): string | undefined {
-  if (!LOSSES.zone.applies(type, dataTypeOf(field.type))) return undefined
-  return (
-    `column "${field.name}" of ${path} holds text, so its new Date values are stored in UTC without a zone: ` +
-    `write toISOString() or cast them to TIMESTAMPTZ to keep it. The option types declares a column that is null in the first save`
+    `write strings, or change its type with ${alterStatement(path, { path: [field.name], type: better })}`
   )
 }
 

@@ -22,15 +22,15 @@ import {
   type TableSchema,
   type VectorFiles,
 } from './table-layout.ts'
-import { booleansWarning, numbersWarning, zoneWarning } from './text-warnings.ts'
+import { booleansWarning, numbersWarning } from './text-warnings.ts'
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
 import { rowCountOf, statisticsOf } from '../read/statistics.ts'
 import { rewriteWarning, storedTexts, unusedFormatWarning } from './file-text.ts'
-import { isUntyped } from './save-warnings.ts'
+import { isUntyped } from './kept-types.ts'
 import { withStatsColumns } from './stats-columns.ts'
 import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
-import { NarrowTable } from './wider-types.ts'
+import { checkTyped, hasUntypedColumns, mayBeNull, NarrowTable, UNTYPED_MARK } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
 import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
 import { locateFiles } from '../read/data-files.ts'
@@ -216,12 +216,18 @@ export class Transaction implements Disposable {
   async #save(rows: TableRows, schema: TableSchema, layout: TableFiles): Promise<number> {
     const { folder, written } = await this.#runJob(rows, layout)
     const adds = addsOf(folder, written, schema)
+    if (hasUntypedColumns(this.#base)) {
+      const typed = rows.columns.flatMap(({ type }, at) => {
+        const field = layout.targets[at]
+        if (field === undefined || !(UNTYPED_MARK in field.metadata)) return []
+        const isTyped = !mayBeNull(type) || adds.some(add => statisticsOf(field)(add).min !== undefined)
+        return isTyped ? { name: field.name, type } : []
+      })
+      checkTyped(this.#base!, typed)
+    }
     for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
-      const warning =
-        numbersWarning(this.#path, field, type) ??
-        zoneWarning(this.#path, field, type) ??
-        booleansWarning(this.#path, field, type)
+      const warning = numbersWarning(this.#path, field, type) ?? booleansWarning(this.#path, field, type)
       // A NULL literal is described as INTEGER.
       if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
     }

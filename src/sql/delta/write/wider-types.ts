@@ -14,15 +14,15 @@ import {
   type DecimalType,
   type TypedColumn,
 } from '../../../rows/types/data-type.ts'
-import { deltaName, type DeltaScalar } from '../../../rows/types/delta-types.ts'
+import { deltaName, wholeDigitsOf, type DeltaScalar } from '../../../rows/types/delta-types.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed, holdsText } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { isWidening, wholeDigitsOf } from '../log/widening.ts'
+import { isWidening } from '../log/widening.ts'
 import type { NewType } from './type-paths.ts'
 
 /**
- * The types that a write with `mergeSchema` needs. An attempt that finds a column too narrow throws `NarrowTable`. The
+ * The first types of untyped columns, and the wider ones that `mergeSchema` needs. An attempt that finds a column too narrow throws `NarrowTable`. The
  * table is then widened in a commit without the write's `txn` or rows, and the write starts again.
  */
 
@@ -87,9 +87,17 @@ export function typedColumns(table: Snapshot | undefined): TypedColumn[] {
     .map(({ name, type }) => ({ name, type: dataTypeOf(type) }))
 }
 
+export function hasUntypedColumns(table: Snapshot | undefined): boolean {
+  return table?.fields.some(({ metadata }) => metadata[UNTYPED_MARK] === true) === true
+}
+
+/** A NULL literal is described as INTEGER, so only the written values show whether a column has that type. */
+export function mayBeNull(type: DataType): boolean {
+  return isSameType(type, INTEGER)
+}
+
 function isBetterThanText(type: DataType): boolean {
-  // A NULL literal is described as INTEGER.
-  if (isSameType(type, INTEGER) || containsType(type, isUnstorable)) return false
+  if (containsType(type, isUnstorable)) return false
   return !isScalar(type) || !holdsText(deltaName(type)!)
 }
 

@@ -14,7 +14,7 @@ import { generated } from '../script.ts'
 import { Pins } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
 
-/** Changes the types of columns, for ALTER and `mergeSchema`. All files are rewritten in one commit. */
+/** Changes the types of columns, for ALTER, `mergeSchema` and first values. All files are rewritten in one commit. */
 
 type QueryContext = WriteContext & Pick<Session, 'withQuery'>
 
@@ -112,8 +112,8 @@ export async function widenTable(
   try {
     return await commitTypes(context, stored, [...widened, ...typed], true)
   } catch (error) {
-    // Plain appends are not rerun, and several may race to give an empty table its types.
-    if (!hasCode(error, 'WRITE_CONFLICT') || table.files.size > 0) throw error
+    // Several appends may race to give a column its first type. The next attempt sees who has won.
+    if (!hasCode(error, 'WRITE_CONFLICT') || (wider.length > 0 && table.files.size > 0)) throw error
     return undefined
   }
 }

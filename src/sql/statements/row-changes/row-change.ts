@@ -4,7 +4,7 @@ import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
 import { isRepeated } from '../../delta/write/table-write.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
-import { checkTyped, withWidening } from '../../delta/write/wider-types.ts'
+import { checkTyped, hasUntypedColumns, mayBeNull, withWidening } from '../../delta/write/wider-types.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
@@ -183,8 +183,13 @@ export class RowChangeStatement implements ParsedStatement {
     }
     return withTargetTypes(session, text, target, async (typed, isGuessed) => {
       const pinWithText = async (query: ScriptQuery): Promise<readonly TableColumn[]> => {
-        if (mergesSchema)
-          checkTyped(snapshot, await this.#storedAsIs(session, snapshot, await query.givenColumns()))
+        if (hasUntypedColumns(snapshot)) {
+          const stored = await this.#storedAsIs(session, snapshot, await query.givenColumns())
+          checkTyped(
+            snapshot,
+            stored.filter(({ type }) => !mayBeNull(type)),
+          )
+        }
         const texts = await this.#textsOf(query, session, transaction, snapshot)
         return await (texts.length === 0
           ? pin(query)

@@ -40,7 +40,7 @@ const WAYS: Record<string, () => RDD<Row> | Promise<RDD<Row>>> = {
     return mesh.parallelize([0]).flatMap(() => rows)
   },
   'a broadcast': async () => {
-    const rows = await mesh.broadcast(await table().collect())
+    const rows = mesh.broadcast(await table().collect())
     return mesh.parallelize([0]).flatMap(() => rows.value)
   },
 }

@@ -107,8 +107,8 @@ describe.each<[string, (all: object[]) => RDD<object>]>([
     await mesh.execute(merge, { tables: { r: rdd([now]) } })
     expect(await mesh.sql('from t').collect()).toEqual([texts, texts, texts, texts])
     expect(warnings).toEqual([])
-    await rdd([ROW]).saveAsTable('t', { mode: 'overwrite' })
-    expect(await rows(`select ${TYPES_AND_TEXTS} from t`, TOKYO)).toEqual([TYPED])
+    await rdd([now]).saveAsTable('t', { mode: 'overwrite' })
+    expect(await mesh.sql('from t').collect()).toEqual([texts])
   })
 
   test('stay text in the text columns of Parquet files, also nested', async () => {

@@ -197,7 +197,8 @@ test('a save of fractions beside integers beyond 2^53 names types that hold both
   expect(await rows(`select rtrim(n::text, '0') from t order by n`)).toEqual([['1.5'], ['9007199254740993.']])
   await lines(['/in'], { mode: 'overwrite', types: { n: 'JSON' } })
   expect(await rows('select n::text from t order by 1')).toEqual([['1.5'], ['1e-30'], ['9007199254740993']])
-  await json(['/in/1'], { mode: 'overwrite' })
+  await mesh.execute('drop table t')
+  await json(['/in/1'])
   expect(await rows('select n::text from t order by 1')).toEqual([['1.5'], ['9007199254740993.0']])
 })
 

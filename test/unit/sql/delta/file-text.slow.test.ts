@@ -99,7 +99,7 @@ test.each(
 )('a step gets the inferred type, and the rewritten text a warning: %s', async (_, write) => {
   const { mesh, warnings, stored } = await local()
   await write(mesh)
-  expect(await stored()).toEqual([{ v: '1.10', due: expect.stringContaining('2026-03-02 12:30:00') }])
+  expect(await stored()).toEqual([{ v: '1.10', due: expect.stringMatching(/^2026-03-02[ T]12:30:00/) }])
   expect(warnings).toEqual([expect.stringMatching(/column "due" .* may differ .*'(VARCHAR|string)'/)])
 })
 

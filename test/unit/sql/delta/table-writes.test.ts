@@ -237,9 +237,8 @@ describe('concurrent writes', () => {
     beforeCommit(() => save(`(2, 'a')`, 'overwrite'))
     await save(`(3, 'a')`)
     expect(await ids()).toEqual([2, 3])
-    beforeCommit(() => save(`(4, 5)`, 'overwrite'))
+    beforeCommit(() => mesh.sql('select 4 id, 5 q').saveAsTable('t', { mode: 'overwrite' }))
     await expect(save(`(6, 'a')`)).rejects.toMatchObject(CONFLICT)
-    expect(warnings.splice(0)).toEqual([expect.stringContaining('"p" from VARCHAR to INTEGER')])
     expect(files.list(T).filter(path => path.endsWith('.parquet'))).toHaveLength(4)
   })
 

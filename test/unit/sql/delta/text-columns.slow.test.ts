@@ -58,7 +58,7 @@ test('INSERT into a text column stores lists, maps and structs as JSON', async (
 
 test('appending numbers to a text column warns once, with a statement that fixes the column type', async () => {
   const { mesh, warnings } = local()
-  await mesh.parallelize([{ id: 1, refund: null }]).saveAsTable('orders')
+  await mesh.parallelize([{ id: 1, refund: null }]).saveAsTable('orders', { types: { refund: 'VARCHAR' } })
   await mesh
     .parallelize([9, 100], 2)
     .map(refund => ({ id: 2, refund }))
@@ -96,14 +96,13 @@ test('the remedy for a lost leading zero keeps the other codes of a DOUBLE colum
   expect(await textsOf('t')).toEqual(['10115', '1067'])
 })
 
-test('a Date in a text column warns that it loses its zone, unless it is cast as advised', async () => {
+test('a Date in a text column keeps its zone', async () => {
   const { mesh, warnings, textsOf } = local()
   await mesh.execute('create table t (id int, v varchar)')
   const rows = mesh.parallelize([{ id: 1, v: new Date('2025-06-01T23:30Z') }], 1)
   await rows.saveAsTable('t', { mode: 'append' })
-  expect(warnings.splice(0)).toEqual([expect.stringMatching(/column "v".*without a zone/)])
   await mesh.execute('insert into t select 2, v::timestamptz from given', { tables: { given: rows } })
-  expect(await textsOf('t')).toEqual(['2025-06-01 23:30:00', '2025-06-01 23:30:00+00'])
+  expect(await textsOf('t')).toEqual(['2025-06-01T23:30:00.000Z', '2025-06-01 23:30:00+00'])
   expect(warnings).toEqual([])
 })
 
