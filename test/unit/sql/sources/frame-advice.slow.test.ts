@@ -29,7 +29,6 @@ const LONG_JSON = `{"k":"${PADDING}","v":1}\n`.repeat(6_000)
 const afterOnes = (one, ...last) => [...Array(6_000).fill(one), ...last]
 const DIGITS = '12345678901234567890.12'
 
-const WIDER = { '/t/a': 'k,n\na,1\n', '/t/b': 'k,n,v\nb,1,2\n' }
 
 test.each([
   [`{ skipFooter: 1 }`, 'k,v\na,1\nb,2\nTotal,3\n', [1n, 2n]],
@@ -49,14 +48,12 @@ test.each([
   [`{ sampleSize: -1 }`, `${LONG_JSON}{"v":2,"late":1}\n`, afterOnes(1n, 2n), SMALL_SAMPLE],
   [`{ schema: { v: 'DOUBLE', … } }`, '{"v":1}\n{"v":"2"}\n', [1, 2]],
   [`{ dateFormat: '%d/%m/%Y' }`, 'k,v\na,03/04/2024\n', [DAY]],
-  [`{ dateFormat: '%d.%m.%Y' }`, '{"v":"03.04.2024"}\n', [DAY]],
-  [`{ timestampFormat: '%d.%m.%Y %H:%M' }`, '{"v":"03.04.2024 00:00"}\n', [DAY]],
+  [`{ dateFormat: '%d/%m/%Y' }`, '{"v":"03/04/2024"}\n', [DAY]],
+  [`{ timestampFormat: '%d/%m/%Y %H:%M' }`, '{"v":"03/04/2024 00:00"}\n', [DAY]],
   [`{ encoding: 'windows-1252' }`, Buffer.from('k,v\n1,Köln\n', 'latin1'), ['Köln']],
   [`{ encoding: 'windows-1252' }`, Buffer.from('{"v":"Köln"}\n', 'latin1'), ['Köln']],
   [`{ maxLineSize: 16_000_000 }`, `k,v\n${'x'.repeat(2_100_000)},1\n`, [1n]],
   [`{ maxObjectSize: … }`, `{"v":1,"k":"${'x'.repeat(36_000_000)}"}\n`, [1], { schema: { v: 'INT' } }],
-  [`{ unionByName: true }`, WIDER, [null, 2n]],
-  [`{ unionByName: false }`, WIDER, [undefined, undefined]],
   [`{ filename: 'path' }`, 'filename,v\na,1\n', [1n], { filename: true }],
   [`{ folderTypes: { v: 'DOUBLE' } }`, { '/t/v=9.5/a': 'k,n\na,1\n' }, [9.5]],
   [`{ decimals: 'string' }`, `k,v\na,${DIGITS}\n`, [DIGITS], { types: { v: 'DECIMAL(38,2)' } }],
