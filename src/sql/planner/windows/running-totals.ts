@@ -202,12 +202,13 @@ async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
       const count = counted(await parts.framed('count'), parts.call('count'), ranges)
       return meanOf(summed(await parts.framed('sum'), parts.call('sum')), count)
     }
+    // `least` and `greatest` would misjudge intervals.
     case 'min':
     case 'bool_and':
-      return `least(${own}, ${parts.others(parts.call(window.function_name), 'min(__total)', ranges)})`
+      return `list_min([${own}, ${parts.others(parts.call(window.function_name), 'min(__total)', ranges)}])`
     case 'max':
     case 'bool_or':
-      return `greatest(${own}, ${parts.others(parts.call(window.function_name), 'max(__total)', ranges)})`
+      return `list_max([${own}, ${parts.others(parts.call(window.function_name), 'max(__total)', ranges)}])`
     default:
       throw new NotDistributable(`${window.function_name}() needs its whole partition`)
   }

@@ -9,6 +9,7 @@ import { CommonNumbers } from '../../meanings/common-numbers.ts'
 import { ComparedColumns, withCheck } from '../../meanings/compared-columns.ts'
 import { ComparedTexts } from '../../meanings/compared-texts.ts'
 import { DayConversion, type DateColumn } from '../../meanings/day-conversion.ts'
+import { orderIntervalsByLength } from '../../meanings/extreme-intervals.ts'
 import { keepFormerConversions } from '../../meanings/former-types.ts'
 import { warnOfLoss } from '../../meanings/loss-warnings.ts'
 import { keepRepeatedHours } from '../../meanings/repeated-hours.ts'
@@ -75,6 +76,7 @@ export const AFTER_BINDING: readonly BindingPass[] = [
     warnOfRunZone({ tree, schemas: tables, dates, clocks: [...clocks.keys()] }, spec, binder),
   keepRepeatedHours,
   sumBignumsAsLists,
+  orderIntervalsByLength,
   // It hides the operands of comparisons, also from the other passes.
   async ({ tree, binder }) => void (await rewriteFaults(tree, binder)),
   ({ tree }) => fenceGrowingConditions(tree),

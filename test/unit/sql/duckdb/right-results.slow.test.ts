@@ -71,6 +71,34 @@ test('BIGNUMs keep their carries', async () => {
   )
 })
 
+describe('intervals are ordered by their length', () => {
+  const lengths = `(select id, id % 90 + 1 as days, if(id % 2, to_days(days), to_hours(days * 24)) as i from t where id < 3000)`
+
+  test('by functions', async () => {
+    const day = `interval '1 day'`
+    await check(
+      `select epoch(greatest(${day}, '100 hours')) / 3600, epoch(least([${day}], [to_hours(2)], null)[1]) / 3600,
+        greatest(least(1, id), 0.5)::double from t where id = 3`,
+      [100, 2, 1],
+    )
+    await check(
+      `select epoch(max(i, 40)[40]) / 86400, epoch(min(i, 40)[40]) / 86400, count_if(greatest(i, to_days(45)) = i) from ${lengths}`,
+      [89, 2, 1518],
+    )
+  })
+
+  test.for(Object.entries(WAYS))('in a distributed plan: %s', async ([, tuning]) => {
+    const run = (query: string) => mesh.sql(query, { tuning, integers: 'number' }).collect()
+    const windows = (x: string, seconds: string): string =>
+      `select id, ${seconds}(max(${x}) over w) as most, ${seconds}(min(${x}) over v) as fewest, rank() over (order by ${x}) as place
+        from ${lengths} window w as (order by days, id), v as (order by days desc, id) order by id`
+    expect(await run(windows('i', 'epoch'))).toEqual(await run(windows('days', '86400 * ')))
+    expect(await run(`select id from ${lengths} order by i, id`)).toEqual(
+      await run(`select id from ${lengths} order by days, id`),
+    )
+  })
+})
+
 describe('date_trunc', () => {
   const berlin = { timeZone: 'Europe/Berlin' }
   const times = `(select timestamptz '2026-10-24 23:00Z' + to_minutes(id * 10) as at from t where id < 24)`
