@@ -22,7 +22,7 @@ export interface ValueOptions<I = Integers, D = Decimals, T = Dates> {
   decimals?: D & string
   /**
    * With `'string'`, dates and timestamps become text with all digits of their SQL type. `'date'` accepts that a Date
-   * drops microseconds, which otherwise causes a warning.
+   * drops microseconds, which a Date otherwise carries to a save.
    */
   dates?: T & string
 }

@@ -95,8 +95,7 @@ test.each(['cents', 'part', 'price', 'chain', 'units', 'intact', 'instants', 've
     await merge()
     await append()
     expect(await texts()).toEqual(before.flatMap(text => [text, text]))
-    // The file of the vectors also has a struct, which is stored as JSON.
-    expect(warnings.filter(text => !text.includes('objects in "pixel", which'))).toEqual([])
+    expect(warnings).toEqual([])
   },
 )
 

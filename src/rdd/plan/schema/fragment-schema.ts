@@ -26,7 +26,7 @@ export interface RowOptions {
   decimals?: 'number' | 'string'
   /**
    * The type of dates and timestamps. `'date'` gives a Date, rounded down to the millisecond; `'string'` gives DuckDB's
-   * text, with all digits of the SQL type. Without the option, they are Dates, and lost digits cause a warning.
+   * text, with all digits of the SQL type. Without the option, they are Dates that carry their further digits to a save.
    */
   dates?: 'date' | 'string'
   /** Returns every value that is not null as DuckDB's text for it. @default false */
