@@ -165,7 +165,12 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
   const hasImplicitFolders =
     options.folderColumns === undefined && (options.header === true || options.columns !== undefined)
-  const given = { ...options, strict: options.strict ?? true, ...(hasImplicitFolders && IMPLICIT_FOLDERS) }
+  const given = {
+    ...options,
+    strict: options.strict ?? true,
+    keepsRemainders: true,
+    ...(hasImplicitFolders && IMPLICIT_FOLDERS),
+  }
   const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     hasImplicitFolders,

@@ -200,6 +200,17 @@ test('the only name of a saved header may have any delimiter', async () => {
   }
 })
 
+test.each([
+  ['2026-01-15 10:00:00.000001', true, '2026-01-15T10:00:00.000001Z'],
+  ['2026-01-15T12:00:00.123456789+02:00', true, '2026-01-15T10:00:00.123456789Z'],
+  ['15.01.1960 10:00:00.1234', { at: 'date' }, '1960-01-15T10:00:00.123400Z'],
+  ['15.01.2026', true, '2026-01-15T00:00:00.000Z'],
+] as const)('csv() keeps all digits of %s for a save', async (text, types, saved) => {
+  await using mesh = createLocal({ files: { '/t': `at\n${text}\n` } })
+  await mesh.csv('/t', { header: true, types }).saveAsCsv('/saved')
+  expect(await mesh.textFile('/saved').collect()).toEqual([saved])
+})
+
 test('csv() gives strings without types', async () => {
   await using mesh = createLocal({ files: { '/t': 'Sales\nk; v\n; 9,50\n' } })
   expect(await mesh.csv('/t', { header: true }).collect()).toEqual([{ k: '', v: '9,50' }])

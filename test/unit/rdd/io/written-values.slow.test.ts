@@ -201,7 +201,6 @@ describe('values after the inference sample', () => {
     [`a,n\n${many('x,950')}x,1.200\n`, `"n".*"1.200" has several readings`],
     [`id,n\n${many('1,1')}Total,9\n`, 'skipFooter: 1'],
     [`x\n${many('1.5')}1234567890123456.78\n`, `"x".*rounded to 1234567890123456.8.*x: 'string'`],
-    [`at\n${many('2025-01-02')}2025-01-02 10:00:00.000001\n`, `"at".*only milliseconds.*at: 'string'`],
     [`x\n${many('1.5')}1e999\n`, `"x".*rounded to Infinity`],
   ] as const)(
     'a value that contradicts the inferred type causes a warning or error (%#)',

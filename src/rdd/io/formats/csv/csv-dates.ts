@@ -1,3 +1,5 @@
+import { dateWithRemainder } from '../../../../base/date-remainder.ts'
+
 const ISO = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?$/
 /** The usual times in UTC, whose fields have fixed positions and valid ranges. */
 const USUAL_ISO =
@@ -44,6 +46,14 @@ export function readIsoDate(text: string): Date | undefined {
   const hasZone = iso.length === 10 || /[Z+-]/.test(iso.slice(16))
   const date = new Date(hasZone ? iso : `${iso}Z`)
   return Number.isNaN(date.getTime()) ? undefined : date
+}
+
+/** Gives a date the digits that its text has after the milliseconds. */
+export function withRemainderOf(text: string, date: Date): Date {
+  // This spares most times the pattern.
+  if (!/\d/.test(text[text.lastIndexOf('.') + 4] ?? '')) return date
+  const digits = /:\d\d\.\d{3}(\d{1,6})/.exec(text)?.[1]
+  return digits === undefined ? date : dateWithRemainder(date.getTime(), Number(digits.padEnd(6, '0')))
 }
 
 /** @param text Matches `USUAL_ISO`. */

@@ -80,6 +80,12 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
   trim?: boolean
 }
 
+/** The same in a plan. */
+export interface PlannedCsvOptions extends CsvOptions {
+  /** A `Date` gets the digits after its millisecond. The plans of 0.8.0 lack this, and round down. */
+  keepsRemainders?: boolean
+}
+
 /** The types that samples of several files have in common, by the name or the position of the column. */
 export type CommonTypes = readonly (readonly [column: string | number, type: CsvType])[]
 

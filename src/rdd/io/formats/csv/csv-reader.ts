@@ -3,7 +3,7 @@ import { isDropping } from '../bad-record-options.ts'
 import type { CsvWarning } from './csv-warnings.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type RecordText } from './csv-input.ts'
-import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { isInferring, type CommonTypes, type CsvOptions, type PlannedCsvOptions } from './csv-options.ts'
 import type { Evidence } from './csv-notation.ts'
 import { CsvError, CsvParser, UnclosedQuote } from './csv-parser.ts'
 import { CsvRecords, MULTI_LINE_CHARS_MAX, RecordCrossesRange, type CsvRecord } from './csv-records.ts'
@@ -39,7 +39,11 @@ interface Reading {
  * The reader behind `csv()`, which each task calls for its range of a file. The range must begin and end at record
  * boundaries. `CsvInput` supplies the text, `CsvParser` splits it into records, and `CsvRows` converts these to rows.
  */
-export function csvReader(options: CsvOptions, types: CommonTypes = [], evidence: Evidence = {}): FileReader {
+export function csvReader(
+  options: PlannedCsvOptions,
+  types: CommonTypes = [],
+  evidence: Evidence = {},
+): FileReader {
   const common = { types, evidence }
   const { header = false, skip = 0, skipFooter = 0 } = options
   const isHeadNeeded = header || skip > 0 || isInferring(options) || typeof options.types === 'object'

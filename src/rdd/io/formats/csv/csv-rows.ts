@@ -12,8 +12,9 @@ import {
   typeOption,
   type CsvWarning,
 } from './csv-warnings.ts'
+import { withRemainderOf } from './csv-dates.ts'
 import type { CsvHead } from './csv-head.ts'
-import { isInferring, type CsvOptions } from './csv-options.ts'
+import { isInferring, type PlannedCsvOptions } from './csv-options.ts'
 import { CsvError, type UnreadValues } from './csv-parser.ts'
 import { ambiguityText } from './csv-notation.ts'
 import { isEmpty } from './csv-shape.ts'
@@ -31,7 +32,7 @@ const POINT_OR_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/
  */
 export class CsvRows {
   readonly #head: CsvHead
-  readonly #options: CsvOptions
+  readonly #options: PlannedCsvOptions
   readonly #partitionValues: unknown
   readonly #warn: (warning: CsvWarning) => void
   /** Undefined if no value is converted. */
@@ -51,7 +52,7 @@ export class CsvRows {
   /** @param partitionValues Partition columns to add to each row. @param fields Objects get only these. */
   constructor(
     head: CsvHead,
-    options: CsvOptions,
+    options: PlannedCsvOptions,
     partitionValues: object | undefined,
     warn: (warning: CsvWarning) => void,
     fields?: readonly string[],
@@ -176,26 +177,10 @@ export class CsvRows {
   #valueReader(column: CsvColumn): Reader {
     const { type, source, notation } = column
     const strict = strictReaders(notation)
-    if (source === 'options') return lenientReaders(strict, notation)[type]
     if (source === 'none') return unsampledReader(column)
-    if (type === 'date') return this.#dateReader(column, strict.date)
-    return type === 'number' ? this.#numberReader(column, strict.number) : strict[type]
-  }
-
-  /** Warns of the first time that has more digits than a `Date`. */
-  #dateReader({ key }: CsvColumn, date: Reader): Reader {
-    let isChecked = true
-    return text => {
-      if (isChecked && text.length > 23 && /\.\d{3}0*[1-9]/.test(text.slice(16))) {
-        isChecked = false
-        this.#warn([
-          `csv column ${key}`,
-          `${columnLabel(key)} has ${shown(text)}, but a Date has only milliseconds. ${typeOption(key, 'string')} keeps all ` +
-            `digits, ${typeOption(key, 'date')} accepts the loss`,
-        ])
-      }
-      return date(text)
-    }
+    const read = source === 'options' ? lenientReaders(strict, notation)[type] : strict[type]
+    if (type === 'date' && this.#options.keepsRemainders === true) return exactDateReader(read)
+    return type === 'number' && source === 'sample' ? this.#numberReader(column, read) : read
   }
 
   /** Refuses a point that may separate thousands, and warns of the first number that loses digits. */
@@ -220,6 +205,13 @@ export class CsvRows {
       }
       return value
     }
+  }
+}
+
+function exactDateReader(read: Reader): Reader {
+  return text => {
+    const date = read(text)
+    return date instanceof Date ? withRemainderOf(text, date) : date
   }
 }
 
