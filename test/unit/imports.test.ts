@@ -199,7 +199,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-notation csv-options csv-reader csv-records csv-shape csv-structure csv-text csv-total',
       parquet:
-        'deleted-rows file-types footer/* pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/* vector-encoding',
+        'deleted-rows file-types footer/* legacy-calendar pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/* vector-encoding',
     },
     { schema: '*' },
   ],
@@ -321,7 +321,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
     {
       csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers tiny-decimals',
-      parquet: 'joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
+      parquet:
+        'checked-projection joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
       workbook: 'workbook-files',
     },
     {

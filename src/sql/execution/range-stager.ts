@@ -17,7 +17,8 @@ import { sizeOfGroups, sizeOfText } from '../sources/files/staged-size.ts'
 import { inLineBatches } from '../sources/json/line-batches.ts'
 import { mayMoveRows, parquetJoiner } from '../sources/parquet/joined-parquet.ts'
 import { hasOversizedGroup } from '../sources/parquet/oversized-groups.ts'
-import { checkedProjection, type Projection } from '../sources/parquet/projection.ts'
+import { checkedProjection } from '../sources/parquet/checked-projection.ts'
+import type { Projection } from '../sources/parquet/projection.ts'
 import { hasUnsupportedChunk } from '../duckdb/parquet/unsupported-chunks.ts'
 
 /** Stages the ranges of stored files that a task reads, each once for all references to its table and all attempts. */

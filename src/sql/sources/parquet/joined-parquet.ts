@@ -4,7 +4,7 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { movedGroup } from '../../../rdd/io/formats/parquet/footer/moved-group.ts'
 import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
-import { checkedProjection } from './projection.ts'
+import { checkedProjection } from './checked-projection.ts'
 import { hasUnsupportedChunk } from '../../duckdb/parquet/unsupported-chunks.ts'
 
 /** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */

@@ -4,7 +4,6 @@ import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { prunedFooter } from '../../../rdd/io/formats/parquet/footer/pruned-footer.ts'
 import { schemaColumns } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
-import type { Unstaged } from '../files/joined-files.ts'
 import { readLeaves } from './read-leaves.ts'
 
 /** What a task reads of a Parquet file. */
@@ -15,23 +14,8 @@ export interface Projection {
   columns: ReadonlySet<number>
 }
 
-/** The projection of a range that DuckDB may read. @throws BAD_CONTENT for dates that it would misread */
-export async function checkedProjection(
-  original: Unstaged,
-  footer: ParquetFooter,
-  scan: Scan,
-  wanted: readonly TypedColumn[],
-): Promise<Projection> {
-  const projection = projectionOf(original.file, footer, scan, wanted)
-  if (footer.hasLegacyCalendar) {
-    const { checkLegacyDates } = await import('./legacy-dates.ts')
-    await checkLegacyDates(original, projection)
-  }
-  return projection
-}
-
 /** @param wanted A column may appear several times, with different fields. */
-function projectionOf(
+export function projectionOf(
   file: ScannedFile,
   footer: ParquetFooter,
   scan: Scan,
