@@ -171,19 +171,28 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
     keepsRemainders: true,
     ...(hasImplicitFolders && IMPLICIT_FOLDERS),
   }
+  const sample = (found: FoundFile[], abort: AbortOptions): ReturnType<typeof commonSchema> =>
+    commonSchema(
+      found.map(file => requesterInput(file, resolver, abort)),
+      given,
+    )
   const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     hasImplicitFolders,
     async find(resolve, abort) {
       const found = listed ?? (await resolve())
       if ((found.length < 2 && texts.length === 0) || !isInferring(given)) return { files: found }
-      const inputs = found.map(file => requesterInput(file, resolver, abort))
-      const { types, evidence } = await commonSchema(inputs, given)
+      const { types, evidence } = await sample(found, abort)
       const common = [...types, ...texts.map(name => [name, 'string'])]
       return { files: found, read: builtin('readCsv', [], [given, common, evidence]) }
     },
   })
-  const inference = { declared: Object.keys(given.types ?? {}), withText }
+  const inference = {
+    declared: Object.keys(given.types ?? {}),
+    withText,
+    ambiguities: async (listed: FoundFile[], abort: AbortOptions) =>
+      (await sample(listed, abort)).ambiguities,
+  }
   return { ...withText([]), ...(isInferring(given) && { inference }) }
 }
 

@@ -7,7 +7,15 @@ import { NamedResult } from './named-result.ts'
 import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { freeUnreachableResults } from './stored-results.ts'
-import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+import {
+  hasNoRows,
+  noColumns,
+  typedRows,
+  typedSource,
+  warnOfJson,
+  withAmbiguities,
+  type Naming,
+} from './typed-source.ts'
 import { implicitColumns } from '../../rdd/lineage/implicit-columns.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { ColumnOrigins } from '../duckdb/file-values.ts'
@@ -93,7 +101,7 @@ async function encode(
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })
   const implicit = isInferred ? implicitColumns(dataset.lineage) : []
-  const columns = ((await source?.columns()) ?? []).map(({ name, type: stored }) => {
+  const given = ((await source?.columns()) ?? []).map(({ name, type: stored }) => {
     const type = isInferred ? withJsNumbers(stored) : stored
     const kind = rows.open?.get(name)
     return {
@@ -103,6 +111,7 @@ async function encode(
       ...(implicit.includes(name) && { isImplicit: true }),
     }
   })
+  const columns = await withAmbiguities(dataset, given, options)
   const isCsvReader = canReadAsText(dataset.lineage)
   const origins = datasetOrigins(dataset, columns, schema)
   return {

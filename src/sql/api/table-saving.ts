@@ -18,7 +18,7 @@ import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
+import { hasNoRows, typedRows, typedSource, warnOfJson, withAmbiguities } from './typed-source.ts'
 import { destinationOf, storingAllColumns } from '../../rdd/plan/destination.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
@@ -87,14 +87,16 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     const source = hasColumns ? await typedSource(naming, rows, options) : undefined
     const described = (await source?.columns()) ?? []
     const implicit = rows.isInferred ? implicitColumns(dataset.lineage) : []
+    const given = described.map(column => ({
+      ...column,
+      type: givenType(rows, column),
+      isImplicit: implicit.includes(column.name),
+      isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
+    }))
+    const columns = await withAmbiguities(dataset, given, options)
     const held = stack.move()
     return {
-      columns: described.map(column => ({
-        ...column,
-        type: givenType(rows, column),
-        isImplicit: implicit.includes(column.name),
-        isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
-      })),
+      columns,
       isZoned: false,
       timeZone: 'UTC',
       isCounted: rows.isCached,

@@ -1,4 +1,6 @@
 import type { ShoalError } from '../../base/errors.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -185,4 +187,21 @@ export async function typedSource(
     nodes.at(-1)!.partitions,
     { environment, store: storeResult.bind(undefined, environment), mayChange, count, omitted },
   )
+}
+
+/** Marks the texts of `mesh.csv()` that have several readings as dates or numbers, as SQL's reader marks its own. */
+export async function withAmbiguities<Column extends TypedColumn>(
+  { lineage }: Dataset,
+  columns: Column[],
+  options: AbortOptions,
+): Promise<Column[]> {
+  const { files } = lineage.marks
+  if (lineage.op !== 'files' || files === undefined || !columns.some(({ type }) => type.kind === 'text'))
+    return columns
+  const ambiguities = await lineage.inference?.ambiguities(files, options)
+  return columns.map(column => {
+    const { name, type } = column
+    const ambiguous = ambiguities?.get(name)
+    return ambiguous && type.kind === 'text' ? { ...column, type: { ...type, ambiguous } } : column
+  })
 }

@@ -37,6 +37,19 @@ describe.each([
     await expect(df.select(e => ({ v: e.v.cast(type) })).collect()).rejects.toThrow('several readings')
   })
 
+  test('fails a save and a query of csv()', async () => {
+    await using mesh = local()
+    await mesh.execute(`create table t (k text, v ${type})`)
+    const rows = mesh.csv('/t.csv', { header: true, types: true })
+    const option = type === 'DATE' ? `{ dateFormat: '%m/%d/%Y' }` : `{ decimal: ',' }`
+    await expect(rows.saveAsTable('t', { mode: 'append' })).rejects.toThrow(option)
+    await expect(mesh.sql(`select v::${type} from r`, { tables: { r: rows } }).collect()).rejects.toThrow(
+      option,
+    )
+    await rows.saveAsTable('texts')
+    expect(await mesh.sql('select v from texts').collect()).toEqual([{ v: text }])
+  })
+
   test('can be used as a text', async () => {
     await using mesh = local()
     await mesh.execute(`create table t as from '/t.csv' where v = '${text}' and v like '%0%' order by k`)
