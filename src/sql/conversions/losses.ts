@@ -65,7 +65,8 @@ export const LOSSES = {
     // The first tests rule out most values, for less than the pattern costs.
     occurs: ({ value }) =>
       `(${value} < '1' OR contains(${value}, 'E') OR contains(${value}, 'e') OR contains(${value}, '_')) AND ${matches(value, CODE)}`,
-    ways: { write: 'warn', alter: 'refuse' },
+    ways: NOT_STORED,
+    reasons: { write: 'is a code that would lose a leading zero or another character, unless you cast it' },
   },
   /** '1.5' → 2 */
   fractionOfText: {
@@ -280,6 +281,15 @@ export const LOSSES = {
     ways: { write: 'warn-by-type' },
   },
 } satisfies Record<string, Loss>
+
+/** The same number in a spelling that is no `code`. Other texts stay as they are. */
+export function withoutCode(text: string): string {
+  if (!CODE.test(text)) return text
+  return text
+    .replace(/(?<=\d)_(?=\d)/g, '')
+    .replace(/^\s*\+?0*(?=\d)/, '')
+    .replace(/(?<=^\d+)e/i, '.0e')
+}
 
 /** The losses between two types to which a way of converting has this response. */
 export function lossesOf(

@@ -1,13 +1,14 @@
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
-import { BIGINT, containsType, isScalar, type DataType } from '../../rows/types/data-type.ts'
+import { BIGINT, containsType, isNumeric, isScalar, type DataType } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { withoutCode } from '../conversions/losses.ts'
 import { dataTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
 import { lacksValues, UNTYPED_MARK } from '../delta/write/wider-types.ts'
 import { isDay } from '../duckdb/instants.ts'
-import { folded, identifier, nameList } from '../duckdb/sql-text.ts'
+import { folded, literal, identifier, nameList } from '../duckdb/sql-text.ts'
 import type { Edit, EditedText } from '../parser/source-text.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
@@ -57,7 +58,8 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       const { txn } = session
       const snapshot = await target.snapshot(session)
       if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
-      const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
+      const types = isByName ? [] : typesOf(snapshot, names)
+      const query = queryWith([...castsOf(script, rows, types), ...plainNumbers(script, rows, types)])
       const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
       const columns = {
         names: names ?? fields.map(({ name }) => name),
@@ -251,6 +253,23 @@ function castsOf(
     const needsText = (mayChange && others.length > 1) || others.length < values.length
     return needsText ? others.flatMap(item => wrapping(item, 'CAST(', ' AS VARCHAR)')) : []
   })
+}
+
+/** As in PostgreSQL, the literal `'007'` is the number 7 in a numeric column. The write would refuse it as a code. */
+function plainNumbers(
+  script: Script,
+  rows: readonly Tokens[][],
+  types: readonly (DataType | undefined)[],
+): Edit[] {
+  return rows.flatMap(row =>
+    row.flatMap((item, column) => {
+      const type = types[column]
+      const text = item.length === 1 && item[0]!.kind === 'text' ? script.stringOf(item[0]!) : undefined
+      if (text === undefined || type === undefined || !isNumeric(type)) return []
+      const plain = withoutCode(text)
+      return plain === text ? [] : replacing(item, literal(plain))
+    }),
+  )
 }
 
 /** Whether the item contains a number with a decimal point or an exponent. */

@@ -1,18 +1,15 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { isJsNumber, VARCHAR } from '../../rows/types/data-type.ts'
+import { isJsNumber } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
-import { conversionOf } from '../conversions/conversion.ts'
-import { LOSSES } from '../conversions/losses.ts'
 import { dataTypeOf, fieldNamed, holdsText, zonedField, type Field } from '../delta/log/schema.ts'
 import type { StoredColumns } from '../../rdd/plan/destination.ts'
 import { storedValue } from '../delta/write/table-layout.ts'
-import { codeWarning } from '../delta/write/text-warnings.ts'
+import { alterStatement, type NewType } from '../delta/write/type-paths.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import { editedAgain, withoutLine, type EditedText } from '../parser/source-text.ts'
 import { opensTable } from '../parser/table-names.ts'
 import { isWord, tokensOf, type Token } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
-import { generated } from './script.ts'
 import type { DatasetShape, Session } from './session.ts'
 
 /** Gives the RDDs that a statement reads the types of the table that it writes. */
@@ -46,7 +43,7 @@ export async function withTargetTypes<T>(
   target: TargetColumns,
   bind: (query: EditedText, isGuessed: boolean) => Promise<T>,
 ): Promise<T> {
-  const { fields, conditions = [] } = target
+  const { conditions = [] } = target
   const shapes = await datasetsIn(session, query.sql, target)
   const isGuessed = shapes.values().some(({ isUnknown }) => isUnknown)
   const readsCsv = shapes.values().some(({ isCsvReader }) => isCsvReader)
@@ -65,15 +62,11 @@ export async function withTargetTypes<T>(
     type.kind === 'json' ||
     (holdsText(field.type) && comparisons.get(folded(name)) !== 'order')
   const ctesFor = (choice: Choice): string =>
-    [...shapes].flatMap(([name, shape]) => converted(name, shape, fields, choice)).join(', ')
+    [...shapes].flatMap(([name, shape]) => converted(name, shape, target, choice)).join(', ')
   const errors: ShoalError[] = []
-  const withTextConverted = ctesFor(isText)
-  for (const ctes of new Set([ctesFor(lacksOwnType), '', withTextConverted])) {
+  for (const ctes of new Set([ctesFor(lacksOwnType), '', ctesFor(isText)])) {
     try {
-      const warnings = ctes === withTextConverted ? await codeWarnings(session, shapes, target) : []
-      const bound = await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
-      for (const warning of warnings) session.warn(warning)
-      return bound
+      return await bind(ctes === '' ? query : shadowed(query, ctes), isGuessed)
     } catch (error) {
       if (!hasCode(error, 'SQL_INVALID')) throw error
       errors.push(error)
@@ -85,32 +78,6 @@ export async function withTargetTypes<T>(
   // The error without conversions says how to declare the columns of an empty RDD.
   const message = `${withoutLine(plain)}. The columns of the target do not suffice: ${first.message}`
   throw new ShoalError(first.code, first.details, message)
-}
-
-/** The write cannot see the codes among texts that were converted before it, so this searches the computed RDDs. */
-async function codeWarnings(
-  session: Session,
-  shapes: ReadonlyMap<string, DatasetShape>,
-  { path, fields }: TargetColumns,
-): Promise<string[]> {
-  const warnings: string[] = []
-  for (const [table, { columns, onlyNull, isUnknown }] of shapes) {
-    const numbers = columns
-      .filter(({ name, type }) => type.kind === 'text' && !onlyNull.includes(name))
-      .flatMap(({ name }) => fieldNamed(fields, name) ?? [])
-      .filter(field => LOSSES.code.applies(VARCHAR, dataTypeOf(field.type)))
-    if (isUnknown || numbers.length === 0) continue
-    const tests = numbers.map(
-      ({ name, type }, at) =>
-        `count_if(${LOSSES.code.occurs(conversionOf(identifier(name), VARCHAR, dataTypeOf(type)))}) AS codes${at}`,
-    )
-    const search = generated(`SELECT ${tests.join(', ')} FROM ${identifier(table)}`, 0)
-    const [row = {}] = await session.withQuery(search, query => query.rows())
-    const counts = Object.values(row)
-    for (const [at, field] of numbers.entries())
-      if (Number(counts[at]) > 0) warnings.push(codeWarning(path, field.name, [field.name]))
-  }
-  return warnings
 }
 
 /** How conditions compare each folded name: by `order` if one of its terms has `<`, `>` or BETWEEN. */
@@ -145,13 +112,19 @@ async function datasetsIn(
 }
 
 /** A CTE with the name of the dataset, if it needs one. */
-function converted(name: string, shape: DatasetShape, fields: readonly Field[], isChosen: Choice): string[] {
+function converted(
+  name: string,
+  shape: DatasetShape,
+  { path, fields }: TargetColumns,
+  isChosen: Choice,
+): string[] {
   const table = identifier(name)
   if (shape.isUnknown) {
     const columns = fields.map(field => ({ name: field.name, type: dataTypeOf(unconstrained(field).type) }))
     const declared = shape.columns.filter(column => fieldNamed(fields, column.name) === undefined)
     return [`${table} AS (${noRows([...columns, ...declared])})`]
   }
+  const adviseWider = (wider: NewType): string => `: widen the column with ${alterStatement(path, wider)}`
   const items = shape.columns.flatMap(column => {
     const field = fieldNamed(fields, column.name)
     if (
@@ -161,7 +134,7 @@ function converted(name: string, shape: DatasetShape, fields: readonly Field[], 
     )
       return []
     const value = identifier(column.name)
-    return `${storedValue(value, column, unconstrained(field), false)} AS ${value}`
+    return `${storedValue(value, column, unconstrained(field), false, { adviseWider })} AS ${value}`
   })
   return items.length === 0 ? [] : [`${table} AS (SELECT * REPLACE (${items.join(', ')}) FROM ${table})`]
 }

@@ -17,16 +17,20 @@ describe('writes to tables on a mesh', () => {
     mesh = await cluster().connect()
   })
 
-  test('batches of new files keep their text, and a task reports a lost leading zero', async () => {
-    const warnings: string[] = []
-    const loader = await cluster().connectWith({ onWarning: warning => warnings.push(warning) })
-    for (const [night, row] of ['80331,1.2.3', '01067,1.10'].entries()) {
-      await loader.fs.put(`/nights/${night}.csv`, `zip,release\n${row}\n`, { parents: true })
-      for await (const batch of loader.newFiles('/nights', { checkpoint: 'nights' }))
-        await loader.read.csv(batch.paths).saveAsTable('nights', { mode: 'append', ...batch.txn })
+  test('batches of new files keep their text, and one with a leading zero waits for mergeSchema', async () => {
+    const load = async (mergeSchema: boolean): Promise<void> => {
+      for await (const batch of mesh.newFiles('/nights', { checkpoint: 'nights' }))
+        await mesh.read.csv(batch.paths).saveAsTable('nights', { mode: 'append', mergeSchema, ...batch.txn })
     }
-    expect(await loader.sql('from nights order by zip').first()).toEqual({ zip: 1067n, release: '1.10' })
-    expect(warnings).toEqual([expect.stringMatching(/"zip" .* leading zero/)])
+    await mesh.fs.put('/nights/0.csv', 'zip,release\n80331,1.2.3\n', { parents: true })
+    await load(false)
+    await mesh.fs.put('/nights/1.csv', 'zip,release\n01067,1.10\n')
+    await expect(load(false)).rejects.toThrow(/"zip" .* leading zero/)
+    await load(true)
+    expect(await mesh.sql('from nights order by zip').collect()).toEqual([
+      { zip: '01067', release: '1.10' },
+      { zip: '80331', release: '1.2.3' },
+    ])
   })
 
   test('the errors of tasks tell mergeSchema which columns to widen', async () => {

@@ -64,9 +64,7 @@ interface Target extends CastOptions {
 }
 
 export interface CastOptions {
-  /** Returns SQL that warns of a code that becomes a number in this column or field, and is true. */
-  warnOfCode?: ((name: string, path: TypePath) => string) | undefined
-  /** For values that a table holds already. Even rounding to a float and losing a leading zero fail. */
+  /** For values that a table holds already. Even rounding to a float fails. */
   isExact?: boolean
   /** Returns the end of the message for a scalar that does not fit. @param roomy A type that holds it. */
   advise?: ((path: TypePath, roomy: DeltaType) => string) | undefined
@@ -161,7 +159,7 @@ function castScalar(source: Source, target: Target, to: DeltaScalar): string {
   if (isContainer(from)) return checked(source, target, 'false', 'NULL')
   if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
   const conversion = conversionOf(value, from, to)
-  const result = withCodeWarning(conversion, target)
+  const { result } = conversion
   const fits = isStorable(conversion, wayOf(target))
   const advice = adviceFor(conversion, target, to)
   if (target.isExact || from.kind !== 'float' || from.bits === 32 || to.kind !== 'decimal')
@@ -196,11 +194,14 @@ function adviceFor(conversion: Conversion, target: Target, to: DeltaScalar): str
   const { value, from } = conversion
   const { path, advise, adviseWider } = target
   const way = wayOf(target)
-  const cases = lossesOf(conversion, way, 'refuse').flatMap(({ occurs, reasons }) =>
-    reasons?.[way] === undefined
-      ? []
-      : `WHEN ${occurs(conversion)} THEN ${literal(`, because it ${reasons[way]}`)}`,
-  )
+  const cases = lossesOf(conversion, way, 'refuse').flatMap(loss => {
+    const reason = loss.reasons?.[way]
+    if (reason === undefined) return []
+    const because = `, because it ${reason}`
+    if (loss !== LOSSES.code) return `WHEN ${loss.occurs(conversion)} THEN ${literal(because)}`
+    const advice = literal(because + (adviseWider?.({ path, type: 'string' }) ?? ''))
+    return `WHEN ${loss.occurs(conversion)} AND TRY_CAST(${value} AS DOUBLE) IS NOT NULL THEN ${advice}`
+  })
   if (adviseWider !== undefined)
     for (const wider of widerTypes(to, from)) {
       const advice = adviseWider({ path, type: deltaName(wider)! })
@@ -221,12 +222,6 @@ function asText({ value, type }: Source, depth: number): string {
 /** A UNION is cast as its present member is. */
 function isContainer(type: DataType): boolean {
   return !isScalar(type) && type.kind !== 'union'
-}
-
-function withCodeWarning(conversion: Conversion, { name, path, warnOfCode }: Target): string {
-  const { result } = conversion
-  if (warnOfCode === undefined || !lossesOf(conversion, 'write', 'warn').includes(LOSSES.code)) return result
-  return `CASE WHEN ${LOSSES.code.occurs(conversion)} THEN CASE WHEN ${warnOfCode(name, path)} THEN ${result} END ELSE ${result} END`
 }
 
 /** ALTER takes only JSON. A write also takes DuckDB's own syntax, and keeps the spelling of numbers in both. */

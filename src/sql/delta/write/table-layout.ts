@@ -19,7 +19,6 @@ import { atUtc, holdsDates, withNestedZones } from '../../duckdb/instants.ts'
 import { DECLARED_TYPE, mergedField, schemaFor, typesIn } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
-import { codeWarning } from './text-warnings.ts'
 import { alterStatement, type NewType } from './type-paths.ts'
 import { lacksValues, UNTYPED_MARK } from './wider-types.ts'
 import { raiseWarning } from '../../duckdb/row-warnings.ts'
@@ -170,8 +169,7 @@ export function tableFiles(
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
     // A declared type would no longer describe the column.
-    const casting =
-      DECLARED_TYPE in field.metadata ? { warnOfCode: options.warnOfCode } : { ...options, ...casts }
+    const casting = DECLARED_TYPE in field.metadata ? {} : { ...options, ...casts }
     const value = (index: number): string => {
       if (becomesLocalTime(columns[index]!.type, field)) localized.add(field.name)
       return storedValue(`__c${index}`, columns[index]!, field, isZoned, casting)
@@ -232,7 +230,6 @@ function castMessages(
   const widenings = new Map<string, NewType>()
   const warn = (text: string): string => raiseWarning(warnings.push(text) - 1)
   const options: CastOptions = {
-    warnOfCode: (name, path) => warn(codeWarning(table, name, path)),
     advise: (path, type) =>
       `: convert the value, or change the type, as in ${alterStatement(table, { path, type })}`,
     adviseWider(wider) {

@@ -4,9 +4,9 @@ import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { LOSSES } from '../../conversions/losses.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { dataTypeOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
-import { alterStatement, type TypePath } from './type-paths.ts'
+import { alterStatement } from './type-paths.ts'
 
-/** Warnings for a table's columns whose type does not suit their new values: numbers in text, or codes in numbers. */
+/** Warnings for a table's columns whose type does not suit their new values, such as numbers in text. */
 
 /** The warning for a column that gets values of this type, if numbers or booleans among them are stored as text. */
 export function numbersWarning(path: string, field: Field, type: DataType): string | undefined {
@@ -34,16 +34,6 @@ function hasBooleanForNumber(given: DataType, stored: DataType): boolean {
   if (given.kind !== 'struct' || stored.kind !== 'struct') return LOSSES.truth.applies(given, stored)
   const types = new Map(stored.fields.map(({ name, type }) => [folded(name), type]))
   return given.fields.some(({ name, type }) => hasBooleanForNumber(type, types.get(folded(name)) ?? type))
-}
-
-/** @param name The column, or the value nested in it. */
-export function codeWarning(table: string, name: string, path: TypePath): string {
-  const statement = alterStatement(table, { path, type: 'string' })
-  return (
-    `column "${name}" of ${table} holds numbers, so a text has lost its leading zero or another character, ` +
-    `as 007, +15550101 and 12E3 do: if these are ` +
-    `codes, make it VARCHAR with ${statement}, and replace these rows. A cast to a number drops them without this warning`
-  )
 }
 
 /** The stored type, with the given type wherever a number or boolean becomes text. */

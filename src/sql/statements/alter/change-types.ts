@@ -3,6 +3,7 @@ import { hasCode } from '../../../base/errors.ts'
 import { transformType } from '../../../rows/types/data-type.ts'
 import { columnOfField, duckTypeOf, INSTANT_MARK, zonedField, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { isWidening } from '../../delta/log/widening.ts'
 import { checkedCast, type CastOptions } from '../../delta/write/checked-cast.ts'
 import { newSchema, schemaOf, withFields } from '../../delta/write/table-layout.ts'
 import { Transaction, type WriteContext } from '../../delta/write/transaction.ts'
@@ -109,8 +110,10 @@ export async function widenTable(
     return isDeepStrictEqual(field, before) ? [] : [{ field, value: exactValue(before, field, advise) }]
   })
   const typed = first.length === 0 ? [] : await firstTypes(context, stored, first)
+  // Numbers that become text for the sake of a code are other values to a reader of changes.
+  const keepsValues = table.fields.every(field => isWidening(field.type, withNewTypes(field, wider).type))
   try {
-    return await commitTypes(context, stored, [...widened, ...typed], true)
+    return await commitTypes(context, stored, [...widened, ...typed], keepsValues)
   } catch (error) {
     // Several appends may race to give a column its first type. The next attempt sees who has won.
     if (!hasCode(error, 'WRITE_CONFLICT') || (wider.length > 0 && table.files.size > 0)) throw error

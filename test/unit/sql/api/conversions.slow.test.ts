@@ -47,7 +47,6 @@ describe('a value that is given a type', () => {
   }
   const STRICT = { append: REFUSED, alter: REFUSED }
   const NEVER = { ...STRICT, cast: REFUSED }
-  const asCode = (text: string) => ({ append: warned(text), alter: REFUSED })
   const OFFSET = `'2026-06-01T00:00:00+02:00'`
 
   // A value, a type, the result, and the ways that have another outcome.
@@ -68,10 +67,10 @@ describe('a value that is given a type', () => {
     [`[${OFFSET}]`, 'TIMESTAMP[]', `['2026-06-01 00:00:00']`, { ...STRICT, cast: `['2026-05-31 22:00:00']` }],
     [`'+12'`, 'INTEGER', '12', {}],
     [`'1.5e3'`, 'DOUBLE', '1500.0', {}],
-    [`'007'`, 'INTEGER', '7', asCode('7')],
-    [`'+15550101'`, 'BIGINT', '15550101', asCode('15550101')],
-    [`'12E3'`, 'DOUBLE', '12000.0', asCode('12000.0')],
-    [`'2026_01'`, 'INTEGER', '202601', asCode('202601')],
+    [`'007'`, 'INTEGER', '7', STRICT],
+    [`'+15550101'`, 'BIGINT', '15550101', STRICT],
+    [`'12E3'`, 'DOUBLE', '12000.0', STRICT],
+    [`'2026_01'`, 'INTEGER', '202601', STRICT],
     [`'1.5'`, 'INTEGER', '2', STRICT],
     [`1.234`, 'DECIMAL(9,2)', '1.23', STRICT],
     [`16777217`, 'FLOAT', '16777216.0', STRICT],

@@ -259,12 +259,17 @@ describe('a table begins with its first rows', () => {
   })
 })
 
-test('a later batch keeps its text, or warns with a remedy', async () => {
+test('a later batch keeps its text, or fails with a remedy', async () => {
   const later = ['01067', '1.10', '2026-03-02T14:30:00+02:00']
-  await load(csv, ['zip,release,due\n80331,1.2.3,soon', `zip,release,due\n${later.join()}`])
-  expect(warnings).toEqual([expect.stringMatching(/"zip".*leading zero/)])
-  expect(await rows('from t where zip = 1067')).toEqual([[1067, later[1], later[2]]])
-  await mesh.execute(/ALTER TABLE[^,]*/.exec(warnings[0]!)![0])
+  const { message } = await load(csv, [
+    'zip,release,due\n80331,1.2.3,soon',
+    `zip,release,due\n${later.join()}`,
+  ]).catch(error => error)
+  expect(message).toMatch(/"zip".*leading zero/)
+  await mesh.execute(/ALTER TABLE.*?VARCHAR/.exec(message)![0])
+  await load(csv, ['zip,release,due\n10115,2,never'])
+  expect(await rows(`from t where zip = '01067'`)).toEqual([later])
+  await mesh.execute(`delete from t where zip = '01067'`)
   await load(json, [JSON.stringify({ zip: later[0], release: later[1], due: later[2] })])
   expect(await rows(`from t where zip = '01067'`)).toEqual([later])
 })

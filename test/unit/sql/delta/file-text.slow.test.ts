@@ -218,7 +218,7 @@ test.each([
   expect(warnings).toEqual([expect.stringContaining(`'9' > '100'`)])
 })
 
-describe('a lost leading zero', () => {
+describe('a code for a numeric column', () => {
   const create = 'create table t as select 1 as id, 80331 as zip, 12 as month, 1.5 as share'
   const files = { '/b.csv': 'id,zip,month,share\n2,01067,03,0.5\n' }
 
@@ -236,24 +236,69 @@ describe('a lost leading zero', () => {
         mesh.csv('/b.csv', { header: true }),
       ),
     }),
-  )('gives a warning whose statement keeps the next one: %s', async (_, write) => {
+  )('is refused, with a statement that makes room for it: %s', async (_, write) => {
     const { mesh, warnings, stored } = await local(create, files)
+    const { message } = await write(mesh).catch(error => error)
+    expect(message).toMatch(/column "zip" .*01067 .* leading zero/)
+    expect(await stored()).toEqual([])
+    await mesh.execute(/ALTER TABLE.*?VARCHAR/.exec(message)[0])
     await write(mesh)
-    expect(await stored()).toEqual([{ zip: 1067, month: 3, share: 0.5 }])
-    await mesh.execute(/ALTER TABLE[^,]*/.exec(warnings[0])[0])
-    await write(mesh)
-    expect(await stored()).toContainEqual({ zip: '01067', month: 3, share: 0.5 })
-    expect(warnings).toEqual([expect.stringMatching(/column "zip" .* leading zero/)])
+    expect(await stored()).toEqual([{ zip: '01067', month: 3, share: 0.5 }])
+    expect(warnings).toEqual([])
   })
 
-  test('gives one in nested values and partition columns, and none after a cast', async () => {
-    const { mesh, warnings } = await local(
+  test.each(
+    Object.entries({
+      'a save': mesh => frame(mesh).saveAsTable('t', { ...APPEND, mergeSchema: true }),
+      INSERT: mesh => mesh.execute(`insert into t by name from '/b.csv'`, { mergeSchema: true }),
+      MERGE: run(`merge with schema evolution into t using '/b.csv' s using (zip) ${UPSERT}`),
+    }),
+  )('makes it VARCHAR with mergeSchema: %s', async (_, write) => {
+    const { mesh } = await local(create, files)
+    await write(mesh)
+    expect(await mesh.sql('select zip, month from t order by id').collect()).toEqual([
+      { zip: '80331', month: 12 },
+      { zip: '01067', month: 3 },
+    ])
+  })
+
+  test('is refused in nested values, partition columns and parameters, but not after a cast', async () => {
+    const { mesh, stored } = await local(
       'create table t (id int, zips int[], shop int) partitioned by (shop)',
     )
-    await mesh.execute(`insert into t select '002'::int, ['1', '007'], '0042'`)
-    expect(warnings).toEqual([expect.stringContaining('"zips[]"'), expect.stringContaining('"shop"')])
+    await expect(mesh.execute(`insert into t select 2, ['1', '007'], 1`)).rejects.toThrow(/"zips\[]".*code/)
+    await expect(mesh.execute(`insert into t values (2, [], $1)`, { values: ['0042'] })).rejects.toThrow(
+      /"shop".*code/,
+    )
+    await mesh.execute(`insert into t select '002'::int, ['007']::int[], '03'`)
+    expect(await stored()).toEqual([{ zips: [7], shop: 3 }])
   })
 
+  test('is a number as a literal of VALUES, which must still fit', async () => {
+    const { mesh, stored } = await local('create table t (id int, n int, v text)')
+    await mesh.execute(
+      `insert into t values (2, '007', '007'), (3, '+15550101', ''), (4, '12E3', ''), (5, '1_000', ''), (6, '000', ''), (7, 8, '')`,
+    )
+    expect((await stored()).map(({ n, v }) => `${n} ${v}`.trim())).toEqual([
+      '7 007',
+      '15550101',
+      '12000',
+      '1000',
+      '0',
+      '8',
+    ])
+    await expect(mesh.execute(`insert into t (n) values ('007.5')`)).rejects.toThrow('does not fit')
+  })
+
+  test('does not widen it for other text', async () => {
+    const { mesh } = await local(create)
+    await expect(
+      mesh.execute(`insert into t by name select '007 B' as zip`, { mergeSchema: true }),
+    ).rejects.toThrow('does not fit')
+  })
+})
+
+describe('the warning of a row', () => {
   test('does not fail on a peer that does not know the warning', async () => {
     await using database = await Database.open({})
     expect(await database.rows(`SELECT ${raiseWarning(0)}`)).toEqual([[true]])

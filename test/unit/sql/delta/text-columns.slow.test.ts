@@ -88,12 +88,11 @@ test('INSERT into a text column warns about numbers and booleans, but not NULL, 
   expect(warnings).toEqual([expect.stringMatching(/"v".*BOOLEAN/), expect.stringMatching(/"part"/)])
 })
 
-test('the remedy for a lost leading zero keeps the other codes of a DOUBLE column', async () => {
-  const { mesh, warnings, textsOf } = local()
+test('a DOUBLE column that is widened for a leading zero keeps its other codes', async () => {
+  const { mesh, textsOf } = local()
   await mesh.parallelize([{ id: 1, v: 10115 }], 1).saveAsTable('t')
-  await mesh.parallelize([{ id: 2, v: '01067' }], 1).saveAsTable('t', { mode: 'append' })
-  await mesh.execute(/ALTER TABLE[^,]*/.exec(warnings[0])[0])
-  expect(await textsOf('t')).toEqual(['10115', '1067'])
+  await mesh.parallelize([{ id: 2, v: '01067' }], 1).saveAsTable('t', { mode: 'append', mergeSchema: true })
+  expect(await textsOf('t')).toEqual(['10115', '01067'])
 })
 
 test('a Date in a text column keeps its zone', async () => {
