@@ -16,7 +16,7 @@ import { ambiguityIn } from './ambiguous-texts.ts'
 import { passesDates } from './day-conversion.ts'
 import { withInstants } from './result-instants.ts'
 import type { TableSchemas } from './typed-lineage.ts'
-import { feedOf } from './update-warning.ts'
+import { feedOf } from './unpaired-changes.ts'
 
 /** DuckDB's types have no `meaning`, so the columns of a result take theirs from their sources. */
 

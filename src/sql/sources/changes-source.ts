@@ -3,6 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Add } from '../delta/log/actions.ts'
 import { fieldNamed, zonedField, type Field } from '../delta/log/schema.ts'
 import { decodedPath, type Snapshot } from '../delta/log/snapshot.ts'
+import { sourceTypesOf } from '../delta/log/source-types.ts'
 import { isMissing } from '../delta/log/table-files.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { commitsAfter, type Commit } from '../delta/read/commits.ts'
@@ -138,6 +139,12 @@ async function scanOf(
 export function checkedKeys(keys: unknown, invalid: (message: string) => Error): string[] {
   if (Array.isArray(keys) && keys.length > 0 && keys.every(key => typeof key === 'string')) return [...keys]
   throw invalid(`keys is a list of one or more column names, as in ['id'], not ${inspect(keys)}`)
+}
+
+/** The primary key that a mirror has recorded. */
+export function mirroredKey({ metadata }: Snapshot): string[] | undefined {
+  const key = sourceTypesOf(metadata)?.primaryKey
+  return key?.length === 0 ? undefined : key
 }
 
 /** The keys as the table spells them. @throws SQL_INVALID */

@@ -6,7 +6,7 @@ import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remot
 import { findStored, isValidName, tablePath, viewText } from './catalog.ts'
 import { checkNotFixed, fixedViewText } from '../fixed-versions.ts'
 import { listingSql, storedNames, visibleNames, type ListedName } from './listing.ts'
-import { changesSince, changesSource, checkedKeys, type ViewOf } from '../changes-source.ts'
+import { changesSince, changesSource, checkedKeys, mirroredKey, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
@@ -20,6 +20,7 @@ import {
   namePosition,
   outerTables,
 } from '../../parser/table-names.ts'
+import { needsUpdates } from '../../parser/update-types.ts'
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { reportInputs } from './query-inputs.ts'
@@ -33,6 +34,8 @@ export type TableNames = ReadonlyMap<string, string | TableSource>
 type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'> & {
   since?: number | undefined
   keys?: string[] | undefined
+  /** The query would be refused without keys, so it gets those of a mirror. Any other keeps its deletes and inserts. */
+  needsKeys?: boolean
 }
 
 /** Views that one view may expand to, and how deeply they may nest. */
@@ -170,7 +173,7 @@ export class NamedTables {
     if (pinned !== undefined) return await pinned(lookup, this.#viewOf)
     const at = statement.versions.get(given)
     const call = statement.readers.get(at?.name ?? given)
-    const changes = call?.format === 'changes' ? await changesOf(call, at, lookup) : undefined
+    const changes = call?.format === 'changes' ? await changesOf(call, at, statement, lookup) : undefined
     const name = changes?.name ?? at?.name ?? given
     const version = changes ?? (at && (await versionOf(at, lookup)))
     const registered = this.#names.get(folded(name))
@@ -246,7 +249,7 @@ export class NamedTables {
     this.#view('table_changes(…)', sql, new NamedTables(new Map(Object.entries(tables)), this.#shared))
 
   async #files(
-    { since, keys, ...named }: NamedFiles & VersionChoice,
+    { since, keys, needsKeys = false, ...named }: NamedFiles & VersionChoice,
     lookup: TableLookup,
   ): Promise<TableSource> {
     const { meshOnly, files } = this.#shared
@@ -257,11 +260,15 @@ export class NamedTables {
       if (this.#views.length > 0 && isLocal(path))
         throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
     }
-    const key = JSON.stringify([paths, format, [...options], version, atMs, since, keys])
+    const key = JSON.stringify([paths, format, [...options], version, atMs, since, keys, needsKeys])
     named.admitsTableFiles = this.isFormerView
     if (since !== undefined)
       named.sourceOf = async table =>
-        changesSource(await changesSince(since, table, keys, lookup), lookup, this.#viewOf)
+        changesSource(
+          await changesSince(since, table, keys ?? (needsKeys ? mirroredKey(table) : undefined), lookup),
+          lookup,
+          this.#viewOf,
+        )
     try {
       return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
     } catch (error) {
@@ -302,13 +309,19 @@ function firstOf(found: Map<string, TableSource>, key: string, source: TableSour
   return found.get(key)!
 }
 
-async function changesOf({ paths, versions, options }: ReaderCall, at: unknown, lookup: TableLookup) {
+async function changesOf(
+  { paths, versions, options }: ReaderCall,
+  at: unknown,
+  { tree }: Statement,
+  lookup: TableLookup,
+) {
   const [name] = (await lookup.database.rows(`SELECT ${paths}`))[0]!
   if (typeof name !== 'string' || ![1, 2].includes(versions.length) || at !== undefined)
     throw sqlInvalid(`table_changes() takes a table, a first and perhaps a last version, as in ('t', 3, 5)`)
   const [from, to] = await Promise.all(versions.map(sql => versionOf({ name, sql, isTime: false }, lookup)))
   const keys = await keysOf(options, lookup)
-  return { name, format: 'delta', since: from!.version, version: to?.version, keys } as const
+  const needsKeys = needsUpdates(tree, new Map())
+  return { name, format: 'delta', since: from!.version, version: to?.version, keys, needsKeys } as const
 }
 
 async function keysOf(

@@ -17,7 +17,7 @@ import { withZones, zonedValue } from '../../duckdb/instants.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import type { TableColumn, TableSource } from '../../sources/table-source.ts'
 import { dateColumnsOf, refuseUnconvertedDays } from '../../meanings/date-columns.ts'
-import { feedWithoutKeysIn, warnOfUpdateTypes, withFeedAsWritten } from '../../meanings/update-warning.ts'
+import { feedWithoutKeysIn, refuseUpdateTypes, withFeedAsWritten } from '../../meanings/unpaired-changes.ts'
 import { UdfCosts } from './udf-costs.ts'
 import { lookUpFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
@@ -171,8 +171,7 @@ class QueryRun {
     const { tree } = this.#statement
     const sources = known ?? (await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action))
     const feed = await feedWithoutKeysIn(sources.values(), this.#action)
-    if (feed !== undefined)
-      warnOfUpdateTypes(feed, tree, this.#spec.parameters, this.#spec.environment.onWarning)
+    if (feed !== undefined) refuseUpdateTypes(feed, tree, this.#spec.parameters)
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
     return await withFallback(
       () => this.#bindTree(tree, sources),

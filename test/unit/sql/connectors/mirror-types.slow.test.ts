@@ -154,6 +154,17 @@ describe.runIf(testsPostgres)('mirrorPostgres with sourceTypes', () => {
     )
   })
 
+  test('its key pairs the changes of a query that asks for updates', async () => {
+    const mesh = localMesh()
+    await mirror(mesh)
+    await run(`update orders set code = 'c' where id = 1`)
+    await mirror(mesh)
+    const codes = (type: string) =>
+      mesh.sql(`select code from table_changes('orders', 1) where _change_type = '${type}'`).collect()
+    expect(await codes('update_postimage')).toEqual([{ code: 'c   ' }])
+    expect(await codes('delete')).toEqual([{ code: 'a   ' }])
+  })
+
   test('users see the record but cannot change it, and RESTORE brings back that of the rows', async () => {
     const mesh = localMesh()
     await mirror(mesh)

@@ -4,9 +4,8 @@ import { useLocalTable } from '../../../support/sql/local-table.ts'
 const { mesh, rows, warnings } = useLocalTable()
 
 const IS_UPDATE = `_change_type = 'update_postimage'`
-const keyWarnings = (): string[] => warnings.filter(text => text.includes(`keys = ['id']`))
 
-describe('changes without keys warn of update_postimage if all their commits both add and remove files', () => {
+describe('changes without keys refuse update_postimage if all their commits both add and remove files', () => {
   const CHANGES = `table_changes('t', 1)`
   const through = (sql: string, condition = IS_UPDATE) =>
     mesh.sql(`from c where ${condition}`, { tables: { c: mesh.sql(sql) } }).collect()
@@ -46,15 +45,13 @@ describe('changes without keys warn of update_postimage if all their commits bot
       },
     ],
   ])('%s', async (_name, run) => {
-    expect(await run()).toEqual([])
-    expect(keyWarnings()).toHaveLength(1)
+    await expect(run()).rejects.toThrow(`keys = ['id']`)
   })
 
   test('but not with keys, or if the type is left out', async () => {
     await mesh.execute('alter table t add column n int; update t set n = 1')
     expect(await rows(`select n from table_changes('t', 1, keys = ['id']) where ${IS_UPDATE}`)).toEqual([[1]])
-    await through(`select id::text as _change_type from ${CHANGES}`)
-    expect(keyWarnings()).toEqual([])
+    expect(await through(`select id::text as _change_type from ${CHANGES}`)).toEqual([])
   })
 })
 

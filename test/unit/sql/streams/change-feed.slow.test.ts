@@ -58,7 +58,7 @@ describe('keys', () => {
     expect(await rows(both, { values: [['id']], tuning })).toEqual([['update_postimage', 'insert']])
   })
 
-  test("are named by one warning about Delta's MERGE, which is right with them", async () => {
+  test("are named by the refusal of Delta's MERGE, which is right with them", async () => {
     await mesh.execute(`create table t as select 1 as id, 'old' as v; create table copy (id int, v text)`)
     const merge = `merge into copy using (from changes where _change_type != 'update_preimage'
         qualify row_number() over (partition by id order by _commit_version desc) = 1) c on copy.id = c.id
@@ -68,11 +68,11 @@ describe('keys', () => {
       for await (const batch of mesh.tableChanges('t', { checkpoint: 'c', ...options }))
         await mesh.execute(merge, { tables: { changes: batch.rows }, ...batch.txn })
     }
-    await follow({})
+    await expect(follow({})).rejects.toThrow(/update_preimage.*keys: \['id'\]/)
+    expect(await rows('from copy')).toEqual([])
     await mesh.execute(`update t set v = 'new'`)
     await follow({ keys: ['id'] })
     expect(await rows('from copy')).toEqual([[1, 'new']])
-    expect(warnings).toEqual([expect.stringMatching(/update_preimage.*keys: \['id'\]/)])
   })
 
   test('are named wherever a query of changes has the values of an update', async () => {
@@ -81,23 +81,36 @@ describe('keys', () => {
     const frame = () => mesh.sql<{ op: string }>(`select _change_type as op ${from}`).toDF()
     for (const run of [
       () => rows(`${from} where _change_type = $Type`, { values: { Type: 'update_postimage' } }),
-      () => rows(`${from} where _change_type in $1`, { values: [['insert', 'update_postimage']] }),
+      () => rows(`${from} where _change_type in $1`, { values: [['delete', 'update_postimage']] }),
       () =>
         frame()
           .where(row => row.op.isIn(['update_preimage']))
           .count(),
+      () => rows(`${from} where _change_type in ('insert', 'delete', 'update_postimage')`),
       () => rows(`from c where op = 'update_preimage'`, { tables: { c: frame().distinct() } }),
       () =>
         mesh.execute(
           `merge into t using table_changes('t', 0) c on t.id = c.id when matched and _change_type = 'update_preimage' then delete`,
         ),
-    ]) {
-      await run()
-      expect(warnings.splice(0), String(run)).toEqual([expect.stringContaining(`${T} have neither`)])
-    }
+    ])
+      await expect(run(), String(run)).rejects.toThrow(`${T} have neither`)
     await rows(`select id as update_preimage /* 'update_preimage' */ ${from}`)
     await rows(`select 'update_preimage' as _change_type from t`)
-    expect(warnings).toEqual([])
+  })
+
+  test('are not needed for a list that treats both halves of an update as a delete and an insert', async () => {
+    await mesh.execute('create table t as select 1 as id; update t set id = 2')
+    for (const condition of [
+      `_change_type in ('insert', 'update_postimage')`,
+      `_change_type not in ('delete', 'update_preimage')`,
+      `_change_type in ['update_postimage', 'insert']`,
+      `_change_type = 'insert' or _change_type = 'update_postimage'`,
+    ])
+      expect(await rows(`select id from table_changes('t', 1) where ${condition}`), condition).toEqual([[2]])
+    const values = [['insert', 'update_postimage']]
+    expect(await rows(`select id from table_changes('t', 1) where _change_type in $1`, { values })).toEqual([
+      [2],
+    ])
   })
 })
 
