@@ -13,6 +13,8 @@ export interface TableColumn extends TypedColumn {
   isImplicit?: boolean
   /** It may hold the `_change_type` of these changes, in which an update is a delete and an insert. */
   feedWithoutKeys?: ChangeFeed
+  /** That of a query's column, such as `nocase.noaccent`. */
+  collation?: string
 }
 
 /** The changes that one loop or one call of `table_changes` reads. */

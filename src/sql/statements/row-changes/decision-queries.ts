@@ -1,6 +1,7 @@
-import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { containsKind } from '../../../rows/types/data-type.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { isSign, isWord, tokensOf, type Token } from '../../parser/tokens.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
 import {
   assignmentsOf,
   conditionsOf,
@@ -111,20 +112,25 @@ function columnsIn(expressions: readonly string[], change: RowChange, source: re
 }
 
 /**
- * The quoted names of the source's columns whose equal values the conditions may tell apart: `1 month` and `30 days`, or 0.0 and -0.0.
- * For floats, which are common as keys, that takes a function, a cast or an operator such as `||`.
+ * The quoted names of the source's columns whose equal values the conditions may tell apart: `1 month` and `30 days`, `a` and `A` under
+ * a collation, or 0.0 and -0.0. For floats, which are common as keys, that takes a function, a cast or an operator such as `||`.
  */
 function ambiguousIn(
   conditions: readonly string[],
   change: RowChange,
-  source: readonly TypedColumn[],
+  source: readonly TableColumn[],
 ): string[] {
   const computes = (token: Token, at: number, all: readonly Token[]): boolean =>
     isSign(token, ':', '|', '/', '*', '^') ||
     (isSign(all[at + 1], '(') && token.kind !== 'sign' && !isWord(token, 'and', 'or', 'not', 'in'))
   const seesSigns = conditions.some(sql => tokensOf(sql).some(computes))
   const ambiguous = source
-    .filter(({ type }) => containsKind(type, 'interval') || (seesSigns && containsKind(type, 'float')))
+    .filter(
+      ({ type, collation }) =>
+        collation !== undefined ||
+        containsKind(type, 'interval') ||
+        (seesSigns && containsKind(type, 'float')),
+    )
     .map(({ name }) => identifier(name))
   return columnsIn(conditions, change, source).filter(column => ambiguous.includes(column))
 }
@@ -157,7 +163,7 @@ function valuesOf(change: RowChange, side: Clause['side']): string[] {
 }
 
 /** Gives `MATCHES` for a MERGE. */
-export function matchesQuery(change: RowChange, source: readonly TypedColumn[]): string {
+export function matchesQuery(change: RowChange, source: readonly TableColumn[]): string {
   const { prefix, alias } = change
   const { on, sourceAlias } = change.join!
   const matched = clausesOf(change, 'matched')
@@ -181,7 +187,7 @@ export function matchesQuery(change: RowChange, source: readonly TypedColumn[]):
 }
 
 /** Only an update makes several matches an error. Other keys may repeat on both sides, which would multiply the pairs. */
-function distinctSource(change: RowChange, source: readonly TypedColumn[]): string {
+function distinctSource(change: RowChange, source: readonly TableColumn[]): string {
   const conditions = [change.join!.on, ...clausesOf(change, 'matched').flatMap(conditionsOf)]
   const columns = columnsIn(conditions, change, source)
   if (ambiguousIn(conditions, change, source).length > 0) return SOURCE
@@ -237,7 +243,7 @@ function pairsOf(alias: string): string {
  * The FROM and WHERE clauses for the rows of the source that have no match. They have no numbers, so a row counts as
  * matched if a pair has its values in all columns of the join's condition.
  */
-export function unmatchedSources(change: RowChange, source: readonly TypedColumn[]): string {
+export function unmatchedSources(change: RowChange, source: readonly TableColumn[]): string {
   const { from, on, sourceAlias } = change.join!
   const keys = columnsIn([on], change, source)
   // NOT EXISTS asks only once for equal values, so these need an anti join, which asks for each row.
@@ -248,10 +254,11 @@ export function unmatchedSources(change: RowChange, source: readonly TypedColumn
     if (!needsJoin) return rowsOf(change, 'source')
     return `FROM ${from} ANTI JOIN ${TARGET} AS ${change.alias} ON ${on} WHERE true`
   }
-  const exact = (column: string): string => (ambiguous.includes(column) ? `${column}::VARCHAR` : column)
+  const exact = (column: string, value = column): string =>
+    ambiguous.includes(column) ? `encode(${value}::VARCHAR)` : value
   const items = keys.map((column, at) => `${exact(column)} AS __key${at}`)
   const tests = keys.map(
-    (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${sourceAlias}.${exact(column)}`,
+    (column, at) => `__pair.__key${at} IS NOT DISTINCT FROM ${exact(column, `${sourceAlias}.${column}`)}`,
   )
   const pairs = `(SELECT ${items.join(', ') || '__shoal_at'} FROM ${MATCHES}) AS __pair`
   if (ambiguous.length > 0) return `FROM ${from} ANTI JOIN ${pairs} ON ${tests.join(' AND ')} WHERE true`
@@ -259,7 +266,7 @@ export function unmatchedSources(change: RowChange, source: readonly TypedColumn
 }
 
 /** Gives `UNMATCHED`. */
-export function unmatchedQuery(change: RowChange, source: readonly TypedColumn[]): string {
+export function unmatchedQuery(change: RowChange, source: readonly TableColumn[]): string {
   const items = [`${choiceOf(change, 'source')} AS __shoal_clause`, ...inputsOf(change, 'source', source)]
   return `${change.prefix} SELECT ${items.join(', ')} ${unmatchedSources(change, source)}`
 }

@@ -14,6 +14,7 @@ import { dataFilesOf, partitionFields, type DataFile } from '../../delta/read/da
 import { dateMs } from '../../delta/read/partition-values.ts'
 import { statisticsOf } from '../../delta/read/statistics.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
+import type { TableColumn } from '../../sources/table-source.ts'
 import { SOURCE } from './change-queries.ts'
 
 /** Dynamic file pruning: a MERGE reads only the files whose statistics admit one of its source's keys. */
@@ -30,7 +31,7 @@ const SMALL_TABLE = { bytes: 16 * 2 ** 20, files: 16 } as const
 /** Two columns that must be equal for their rows to match. */
 export interface JoinKey {
   field: Field
-  source: TypedColumn
+  source: TableColumn
 }
 
 interface KeyRange {
@@ -53,7 +54,11 @@ export async function withMatchingFiles(
   all: readonly JoinKey[],
   rowsOf: (sql: string) => Promise<object[]>,
 ): Promise<Snapshot> {
-  const keys = all.filter(({ field, source }) => areOrderedAlike(columnOfField(field).type, source.type))
+  // Statistics order texts by their bytes.
+  const keys = all.filter(
+    ({ field, source }) =>
+      source.collation === undefined && areOrderedAlike(columnOfField(field).type, source.type),
+  )
   if (keys.length === 0) return table
   const ranges = await rangesOf(keys, rowsOf)
   const tests = keys.map(({ field }, at) => {

@@ -46,6 +46,7 @@ import { storeResult } from './computed-source.ts'
 import { outlineOf } from '../../planner/steps/step-outline.ts'
 import type { QueryLineage } from '../../lineage/query-lineage.ts'
 import type { DateColumn } from '../../meanings/day-conversion.ts'
+import { applyCollations, refuseCollations, withCollations } from '../../meanings/column-collations.ts'
 import { fileOrigins } from '../../meanings/file-origins.ts'
 import { withInstantsAsWritten } from '../../meanings/result-instants.ts'
 import { withMeanings } from '../../meanings/result-columns.ts'
@@ -202,7 +203,8 @@ class QueryRun {
     for (const pass of AFTER_BINDING) await pass(query)
     const described = (await binder.describe(tree)).map(({ type }, at) => ({ name: names[at]!.name, type }))
     const lineage = query.lineage()
-    const columns = await withMeanings(described, lineage.result(described), query)
+    const marked = await withMeanings(described, lineage.result(described), query)
+    const columns = await withCollations(marked, tree, binder)
     const origins = await fileOrigins(columns, lineage, query.sources, this.#action, text =>
       warnOfLoss(query, text),
     )
@@ -217,6 +219,10 @@ class QueryRun {
     const lookup = this.#lookup
     const isOfReader = spec.tables.grantFor(lookup) !== undefined
     const inlined = await inlineViews(tree, named, { binder, lookup, action, isOfReader })
+    await applyCollations(tree, binder, async name => ({
+      alias: spec.tables.aliasOf(name, this.#statement),
+      columns: await inlined.get(name)!.columns(action),
+    }))
     const catalog = new QueryCatalog(binder)
     const sources = new Map<string, TableSource>()
     const schemas = new Map<string, TypedColumn[]>()
@@ -326,6 +332,7 @@ class QueryRun {
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
             throw await bindError(error, statement, this.#binder)
           })
+    refuseCollations([...schemas.values()].flat(), reason)
     reportFallback(reason, this.#statement.text)
     if (this.#spec.isZoned) {
       const dates: DateColumn[] = []

@@ -48,7 +48,6 @@ import {
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
-import { collatesColumns, LOST_COLLATION } from '../../meanings/lost-collations.ts'
 import { seemsCheap } from '../../udf/cheapness.ts'
 import type { UdfDefinition } from '../../udf/definition.ts'
 import { withIntegers } from '../../udf/integer-arguments.ts'
@@ -87,7 +86,6 @@ export class SqlQuery implements ComputedSource {
   #result: ComputedResult | undefined
   #isDeterministic: boolean | undefined
   #isStored = false
-  #collatesColumns = false
   /** A result with types that cannot be shuffled is stored as JavaScript rows instead. */
   #storedRows: Lineage | undefined
 
@@ -378,7 +376,6 @@ export class SqlQuery implements ComputedSource {
   /** The result as an input of other queries. Every call returns the same rows. */
   async relation(action: ActionContext): Promise<ComputedResult> {
     if (await this.#needsStoring(action)) await this.store(action)
-    if (this.#collatesColumns && action.runsJobs) this.#spec.environment.onWarning(LOST_COLLATION)
     return await this.#exchanged(action)
   }
 
@@ -457,7 +454,6 @@ export class SqlQuery implements ComputedSource {
       checkColumns(query.columns, this.options)
       this.#columns = query.columns
       this.#origins = query.origins
-      this.#collatesColumns = query.tree !== undefined && collatesColumns(query.tree)
       return use(query)
     })
   }

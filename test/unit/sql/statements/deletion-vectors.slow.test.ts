@@ -242,15 +242,16 @@ print([[len(found), sum(found)]])`
   expect(JSON.parse(await python(script, folder.path))).toEqual(await rows('select count(*), sum(id) from t'))
 })
 
-test('a MERGE applies COLLATE in its condition, and warns of one in its source', async () => {
+test('a MERGE applies COLLATE in its condition and in its source', async () => {
   await create(1)
   const merge = (value, on) =>
     mesh.execute(`merge into t using (select ${value} as v) s on ${on} when matched then delete`)
-  await merge(`'OLD' collate nocase`, 't.v = s.v')
+  expect((await merge(`'OLD' collate nocase`, 't.v = s.v')).rowCount).toBe(1)
+  await mesh.execute(`insert into t values (0, 'old')`)
   expect((await merge(`'OLD'`, 'lower(t.v) = lower(s.v)')).rowCount).toBe(1)
   await mesh.execute(`insert into t values (0, 'old')`)
   expect((await merge(`'OLD'`, 't.v = s.v collate nocase')).rowCount).toBe(1)
-  expect(warnings).toEqual([expect.stringContaining('put it on the comparison')])
+  expect(warnings).toEqual([])
 })
 
 test('a MERGE that rewrites a large file keeps, updates and deletes its rows', async () => {
