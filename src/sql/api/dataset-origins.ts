@@ -28,7 +28,9 @@ export function datasetOrigins(
     return reader && { name, type, reader }
   }
   const origins = readerOrigins(columns.map(fileColumn))
-  return canReadAsText(lineage) ? origins : fixedOrigins(origins)
+  if (isReader) return canReadAsText(lineage) ? origins : fixedOrigins(origins)
+  const values = origins.values.map(each => each.map(value => ({ ...value, isIndirect: true })))
+  return { ...NO_ORIGINS, values }
 }
 
 /** The reader in this step that may have parsed the text of a column: `mesh.csv()`, or that of a query's timestamps. */

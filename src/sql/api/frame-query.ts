@@ -165,11 +165,15 @@ class FrameQuery extends SqlQuery {
       return bound
     this.#withPlainUnions ??= new FrameQuery(this.#step, { ...this.#resolved, hasPlainUnions: true })
     if (this.#withPlainUnions.text === this.text) return bound
-    return await this.#withPlainUnions.ownOrigins(action).catch((error: unknown) => {
+    const plain = await this.#withPlainUnions.ownOrigins(action).catch((error: unknown) => {
       // A later step needs the converted type.
       if (hasCode(error, 'SQL_INVALID')) return bound
       throw error
     })
+    // An operand would keep its type, which the union then converts.
+    const isFixed: ColumnOrigins['isFixed'] = async (value, later) =>
+      plain.isOperand?.(value) || (await plain.isFixed(value, later))
+    return { values: plain.values, isFixed }
   }
 
   protected override async unbound(texts: TextSources, action: ActionContext): Promise<SqlQuery> {

@@ -29,14 +29,18 @@ export interface FileValue {
 export interface PassedValue extends FileValue {
   /** Its path in that column, if the query has put it into a list or struct. */
   nestedAt?: readonly string[]
+  /** The program has made text of it, or a function may have replaced it. So the column need not be meant to keep its spelling. */
+  isIndirect?: boolean
 }
 
 /** Where the columns of a table or query come from. */
 export interface ColumnOrigins {
   /** For each column, the values of files that it passes on. Columns at the end that have none may be missing. */
   values: readonly (readonly PassedValue[])[]
-  /** Whether a value has to keep its inferred type: a step computes with it, or its rows are computed already. */
+  /** Whether a value has to keep its inferred type: a step cannot do without it, or its rows are computed already. */
   isFixed(value: FileValue, action: Pick<Probe, 'runsJobs' | 'options'>): Promise<boolean>
+  /** Whether the query itself computes with it, and so has to cast it back if it is read as text. */
+  isOperand?(value: FileValue): boolean
 }
 
 /** The origins of the rows that are written. */
@@ -70,7 +74,8 @@ export function fixedOrigins({ values }: ColumnOrigins): ColumnOrigins {
 
 /** Lists each value once. A query that combines a table with itself passes on all its values twice. */
 export function distinctValues(values: readonly PassedValue[]): PassedValue[] {
-  const placeOf = ({ path, nestedAt = [] }: PassedValue): string => JSON.stringify([path, nestedAt])
+  const placeOf = ({ path, nestedAt = [], isIndirect = false }: PassedValue): string =>
+    JSON.stringify([path, nestedAt, isIndirect])
   return [...Map.groupBy(values, ({ column }) => column).values()].flatMap(ofColumn => [
     ...new Map(ofColumn.map(value => [placeOf(value), value])).values(),
   ])

@@ -58,9 +58,12 @@ export class ExpressionResolver {
 
   /** Resolves expressions that the query computes with, such as its conditions and sort keys. */
   read(expressions: readonly (Expression | null)[], scope: Scope): ValueLineage[] {
-    const values = this.#resolveAll(expressions, scope)
-    this.uses.addRead(values)
-    return values
+    return expressions.flatMap(each => {
+      if (!each) return []
+      const value = this.resolve(each, scope)
+      this.uses.addOperand(each, value)
+      return [value]
+    })
   }
 
   #resolveAll(expressions: readonly (Expression | null)[], scope: Scope): ValueLineage[] {
@@ -153,10 +156,16 @@ export class ExpressionResolver {
     const operands = operandsOf(call)
     const [list, lambda, initial = null] = operands
     const operation = WITH_LAMBDA.exec(name)?.[1]
-    if (operation === undefined || list === undefined || lambda?.class !== 'LAMBDA')
-      return this.#call(call, name, operands, scope)
+    if (operation === undefined || list === undefined || lambda?.class !== 'LAMBDA') {
+      const result = this.#call(call, name, operands, scope)
+      // The `x` of `x.round()` is no node of the tree.
+      if (operands.length > call.children.length) this.uses.addRead([this.values.get(list!)!])
+      return result
+    }
 
-    const elements = anyOf([partOf(this.resolve(list, scope), ELEMENTS), ...this.read([initial], scope)])
+    const start = this.#resolveAll([initial], scope)
+    this.uses.addRead(start)
+    const elements = anyOf([partOf(this.resolve(list, scope), ELEMENTS), ...start])
     this.uses.addValue(elements)
     // The last parameter may be the element's index.
     const parameters = fieldsOf(lambda.lhs).map((parameter, at) => ({
@@ -171,10 +180,8 @@ export class ExpressionResolver {
 
   #window(call: WindowCall, scope: Scope): ValueLineage {
     const keys = [...call.orders, ...call.arg_orders].map(order => order.expression)
-    this.read(
-      [...call.partitions, ...keys, call.filter_expr, call.start_expr, call.end_expr, call.offset_expr],
-      scope,
-    )
+    this.uses.addKeys(this.#resolveAll(call.partitions, scope))
+    this.read([...keys, call.filter_expr, call.start_expr, call.end_expr, call.offset_expr], scope)
     const operands = [...argumentsOf(call), ...(call.default_expr ? [call.default_expr] : [])]
     return this.#call(call, folded(call.function_name), operands, scope)
   }
@@ -187,11 +194,15 @@ export class ExpressionResolver {
     if (operands.length === 0) return this.#own(call, { kind: 'null' })
     const values = this.#resolveAll(operands, scope)
     const accepts = 'distinct' in call && call.distinct ? 'none' : rule.accepts
-    if (accepts === 'combined') this.uses.addCombined(values)
-    else if (accepts !== 'all') this.uses.addRead(accepts === 'first' ? values.slice(1) : values)
     const [first = [], second = []] = values
     const key = constantValue(operands[1])
     const result = rule.result({ values, first, second, key, names: operands.map(nameOf) })
+    const returnsValues = result.some(({ how }) => how === 'passed' || how === 'unknown')
+    if (accepts === 'combined') this.uses.addCombined(values)
+    else if (accepts === 'none' && returnsValues) this.uses.addRead(values)
+    else if (accepts !== 'all')
+      for (let at = accepts === 'first' ? 1 : 0; at < values.length; at++)
+        this.uses.addOperand(operands[at]!, values[at]!)
     const isNew = candidatesOf(result).length === 0 && !result.some(({ how }) => how === 'passed')
     return isNew ? [...this.#own(call, undefined), ...result] : result
   }
@@ -209,7 +220,11 @@ export class ExpressionResolver {
   }
 
   #comparison(comparison: Expression, operands: readonly Expression[], scope: Scope): ValueLineage {
-    return this.#computed(comparison, [this.uses.addCompared(this.#resolveAll(operands, scope))], BOOLEAN)
+    return this.#computed(
+      comparison,
+      [this.uses.addCompared(this.#resolveAll(operands, scope), operands)],
+      BOOLEAN,
+    )
   }
 
   #computed(expression: Expression, inputs: readonly ValueLineage[], type?: DataType): ValueLineage {

@@ -137,8 +137,8 @@ export class QueryLineage {
     this.#resolver.read([query.where_clause, query.having, query.qualify], scope)
     // In HAVING, an alias also hides a column that is no key, so a name may mean either.
     this.#resolver.read([query.having], scopeWith(columns, scope))
-    for (const key of query.group_expressions) this.#readKey(key, columns, scope)
-    if (query.aggregate_handling === 'FORCE_AGGREGATES') this.uses.addRead(valuesOf(columns))
+    this.uses.addKeys(query.group_expressions.map(key => this.#resolveKey(key, columns, scope)))
+    if (query.aggregate_handling === 'FORCE_AGGREGATES') this.uses.addKeys(valuesOf(columns))
     this.#modifiers(query, columns, scope)
     return columns
   }
@@ -153,34 +153,44 @@ export class QueryLineage {
     const hasOtherKey = sortKeysOf(query).some(
       key => positionOf(key) === undefined && !findColumn(columns, folded(bareName(key) ?? '')),
     )
-    if (!keepsAllRows || hasOtherKey) this.uses.addRead(valuesOf(columns))
+    if (hasOtherKey) this.uses.addRead(valuesOf(columns))
+    else if (!keepsAllRows) this.uses.addKeys(valuesOf(columns))
     this.#modifiers(query, columns, { ...NO_INPUTS, columns, outer })
     return columns
   }
 
   #modifiers(query: Query, columns: readonly Column[], scope: Scope): void {
+    const addSorted = (values: readonly ValueLineage[]): void => {
+      // The order in which the result is stored changes none of its rows.
+      const isLast = query === this.#query && query.modifiers.every(({ type }) => type === 'ORDER_MODIFIER')
+      if (isLast) this.uses.addKeys(values)
+      else this.uses.addRead(values)
+    }
     for (const modifier of query.modifiers) {
       if ('limit' in modifier) this.#resolver.read([modifier.limit, modifier.offset], scope)
-      else if (
-        modifier.type === 'ORDER_MODIFIER'
-          ? isOrderByAll(modifier.orders)
-          : modifier.distinct_on_targets.length === 0
-      )
-        this.uses.addRead(valuesOf(columns))
-    }
-    for (const written of sortKeysOf(query)) {
-      const key = written.class === 'COLLATE' ? written.child : written
-      // Here, a name or `#1` alone means a column of the result.
-      const isOfResult = bareName(key) !== undefined || key.class === 'POSITIONAL_REFERENCE'
-      this.#readKey(key, columns, isOfResult ? scopeWith(columns, scope) : scope)
+      else if (modifier.type === 'DISTINCT_MODIFIER') {
+        const keys = modifier.distinct_on_targets.map(key => this.#resolveSortKey(key, columns, scope))
+        this.uses.addKeys(keys.length === 0 ? valuesOf(columns) : keys)
+      } else if (isOrderByAll(modifier.orders)) addSorted(valuesOf(columns))
+      else
+        for (const { expression: key } of modifier.orders) {
+          const value = this.#resolveSortKey(key, columns, scope)
+          if (query.type === 'SELECT_NODE' && mayBeNested(key, value, scope)) this.uses.addOperand(key, value)
+          else addSorted([value])
+        }
     }
   }
 
-  #readKey(key: Expression, result: readonly Column[], scope: Scope): void {
+  #resolveSortKey(written: Expression, result: readonly Column[], scope: Scope): ValueLineage {
+    const key = written.class === 'COLLATE' ? written.child : written
+    // Here, a name or `#1` alone means a column of the result.
+    const isOfResult = bareName(key) !== undefined || key.class === 'POSITIONAL_REFERENCE'
+    return this.#resolveKey(key, result, isOfResult ? scopeWith(result, scope) : scope)
+  }
+
+  #resolveKey(key: Expression, result: readonly Column[], scope: Scope): ValueLineage {
     const position = positionOf(key)
-    this.uses.addRead([
-      position === undefined ? this.#resolver.resolve(key, scope) : valueAt(result, position),
-    ])
+    return position === undefined ? this.#resolver.resolve(key, scope) : valueAt(result, position)
   }
 
   #from(from: From, outer: Scope | undefined): Inputs {
@@ -267,6 +277,13 @@ function tablesOfBoth(left: Inputs, right: Inputs): Inputs['tables'] {
 function implicitAlias(from: From): string {
   if (from.type === 'BASE_TABLE') return defaultAlias(from.table_name)
   return from.type === 'TABLE_FUNCTION' ? from.function.function_name : 'unnamed_subquery'
+}
+
+/** Whether a sort key means the same inside an expression, where a number is no position and the columns of FROM hide aliases. */
+function mayBeNested(key: Expression, value: ValueLineage, { columns }: Scope): boolean {
+  if (positionOf(key) !== undefined || key.class === 'POSITIONAL_REFERENCE') return false
+  const name = bareName(key)
+  return name === undefined || columns.every(each => each.name !== folded(name) || each.value === value)
 }
 
 /** The keys of ORDER BY and DISTINCT ON. */

@@ -1,5 +1,5 @@
 import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { declaration, withType } from '../delta/write/file-text.ts'
+import { declaration, mayBeRespelled, withType } from '../delta/write/file-text.ts'
 import { lacksValues } from '../delta/write/wider-types.ts'
 import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import {
@@ -10,6 +10,7 @@ import {
   type FileValue,
   type PassedValue,
 } from '../duckdb/file-values.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import {
   candidatesOf,
   partOf,
@@ -26,23 +27,24 @@ import type { TableSource } from '../sources/table-source.ts'
 /**
  * The values of CSV and JSON files that reach the columns of a query.
  * @param sources By their names in the tree.
+ * @throws SQL_INVALID if it compares their fractions with a text column
  */
 export async function fileOrigins(
   columns: readonly TypedColumn[],
   lineage: QueryLineage,
   sources: ReadonlyMap<string, TableSource>,
   action: ActionContext,
-  warn: (text: string) => void,
 ): Promise<ColumnOrigins> {
   const tables = new Map<string, ColumnOrigins>()
   for (const [name, source] of sources) tables.set(name, (await source.origins?.(action)) ?? NO_ORIGINS)
   const readsFiles = tables.values().some(({ values }) => values.flat().length > 0)
   if (!readsFiles) return NO_ORIGINS
   const origins = new QueryOrigins(columns, lineage, tables)
-  for (const value of origins.comparedWithText().flatMap(each => withType(each) ?? []))
-    warn(
-      `"${value.column.name}" of the files was inferred as ${sqlName(value.type)} and is compared with a text column, so 1.10 matches ` +
-        `'1.1': to compare their texts, ${declaration(value, VARCHAR)}. Declared as a number, it gives no warning`,
+  const [value] = origins.comparedWithText().flatMap(each => withType(each) ?? [])
+  if (value !== undefined)
+    throw sqlInvalid(
+      `"${value.column.name}" of the files was inferred as ${sqlName(value.type)} and is compared with a text column, so 1.10 would match ` +
+        `'1.1': to compare their texts, ${declaration(value, VARCHAR)}. To compare numbers, declare it as a number`,
     )
   return origins
 }
@@ -93,6 +95,13 @@ class QueryOrigins implements ColumnOrigins {
     return false
   }
 
+  isOperand(value: FileValue): boolean {
+    const operands = this.#lineage.uses.operands.values()
+    return operands.some(flows =>
+      flows.some(flow => this.#carriedBy(flow).some(each => contains(value, each))),
+    )
+  }
+
   /** The fractions of CSV files that the query compares with a text column, as numbers or in SQL's spelling. */
   comparedWithText(): FileValue[] {
     const isText = ({ source, type, how }: Flow): boolean =>
@@ -109,9 +118,14 @@ class QueryOrigins implements ColumnOrigins {
   /** Whether this query, or one that it reads, relies on the inferred type. */
   async #isUsed(value: FileValue, action: ActionContext): Promise<boolean> {
     const { uses } = this.#lineage
+    const typed = withType(value)
+    // Other values keep their spelling anyway, or need more than a cast.
+    const mayCast = typed !== undefined && mayBeRespelled(typed) && value.column.notation === undefined
     for (const { source, passed, origins } of this.#inputs.get(value.column) ?? []) {
       const isUsedAt = (path: Path): boolean =>
-        uses.reads(source, path) || uses.combinedWith(source, path).length > 0
+        mayCast
+          ? !uses.acceptsText(source, path)
+          : uses.reads(source, path) || uses.combinedWith(source, path).length > 0
       if (pathsTo(value, [passed]).some(isUsedAt) || (await origins.isFixed(value, action))) return true
     }
     return false
@@ -129,12 +143,13 @@ class QueryOrigins implements ColumnOrigins {
   #carriedBy({ source, from, to, how }: Flow): PassedValue[] {
     if (source.kind !== 'column' || how === 'computed' || how === 'adjusted') return []
     const inColumn = this.#tables.get(source.table)!.values[source.index] ?? []
-    return inColumn.flatMap(({ column, path, nestedAt = [] }) => {
+    return inColumn.flatMap(({ column, path, nestedAt = [], isIndirect = false }) => {
       if (!startsWith(from, nestedAt) && !startsWith(nestedAt, from)) return []
       return {
         column,
         path: [...path, ...from.slice(nestedAt.length)],
         nestedAt: [...to, ...nestedAt.slice(from.length)],
+        isIndirect: isIndirect || how !== 'passed',
       }
     })
   }

@@ -14,6 +14,7 @@ import {
   type PassedValue,
   type RowOrigins,
 } from '../../duckdb/file-values.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 
 /** Finds the values of CSV and JSON files that a write stores as text, although another type was inferred for them. */
@@ -31,6 +32,7 @@ interface StoredText extends TypedValue {
   givenType: DataType
   /** Reading it as text changes nothing else. */
   isReadable: boolean
+  isIndirect: boolean
 }
 
 /** Inferred types whose values SQL spells as files do, with rare exceptions. */
@@ -50,9 +52,9 @@ export async function storedTexts(
   for (const text of uses.flatMap(({ texts }) => texts)) {
     // A value that is selected twice may also go to a column of another type.
     const isOnlyText = uses
-      .filter(({ value }) => contains(value, text))
+      .filter(({ value }) => !value.isIndirect && contains(value, text))
       .every(({ texts }) => texts.some(other => contains(other, text)))
-    stored.push({ ...text, isReadable: isOnlyText && !(await origins.isFixed(text)) })
+    stored.push({ ...text, isReadable: !text.isIndirect && isOnlyText && !(await origins.isFixed(text)) })
   }
   return stored
 }
@@ -67,21 +69,24 @@ export async function unitedWithText({
 }): Promise<RowOrigins> {
   const united: FileValue[] = []
   for (const value of origins.values.filter((_, at) => columns[at]?.type.kind === 'text').flat())
-    if (!(await origins.isFixed(value))) united.push(value)
+    if (!value.isIndirect && !(await origins.isFixed(value))) united.push(value)
   return {
     ...origins,
-    values: origins.values.map(values => values.filter(value => united.some(each => contains(value, each)))),
+    values: origins.values.map(values =>
+      values.filter(value => value.isIndirect !== true && united.some(each => contains(value, each))),
+    ),
   }
 }
 
 function textsFor(value: PassedValue, field: Field | undefined): Omit<StoredText, 'isReadable'>[] {
   const given = withType(value)
   if (given === undefined || field === undefined) return []
-  const { nestedAt = [] } = value
+  const { nestedAt = [], isIndirect = false } = value
   return textsIn(given, nestedAt.reduce(storedPart, field.type)).map(text => ({
     ...text,
     field,
     givenType: given.type,
+    isIndirect,
   }))
 }
 
@@ -122,24 +127,29 @@ function storedPart(stored: DeltaType | undefined, step: string): DeltaType | un
 }
 
 /** Whether SQL's spelling of its inferred type may differ from that of the files. */
-function mayBeRespelled({ column, type }: StoredText): boolean {
-  if (!isScalar(type)) return false
+export function mayBeRespelled({ column, type }: TypedValue): boolean {
+  // Most UUIDs are in lower case already.
+  if (!isScalar(type) || type.kind === 'uuid') return false
+  // These were no text in the file.
+  if (column.reader === 'json' && (isSameType(type, DOUBLE) || type.kind === 'boolean')) return false
   return (
     !SPELLED_ALIKE.has(type.kind) || Boolean(column.notation?.format ?? column.notation?.marks?.thousands)
   )
 }
 
-/** The warning for a value that is stored in SQL's spelling of its inferred type, if that may differ from the file's. */
-export function rewriteWarning(table: string, text: StoredText): string | undefined {
-  const { column, type } = text
-  // Most UUIDs are in lower case already.
-  if (!mayBeRespelled(text) || type.kind === 'uuid') return undefined
-  // These were no text in the file.
-  if (column.reader === 'json' && (isSameType(type, DOUBLE) || type.kind === 'boolean')) return undefined
-  return (
-    `column "${text.field.name}" of ${table} holds text, but "${nameOf(text)}" of the files was inferred as ${sqlName(text.type)} for ` +
+/**
+ * Checks a value that would be stored in SQL's spelling of its inferred type.
+ * @returns a warning if the program may mean that
+ * @throws SQL_INVALID if it only passes the value on
+ */
+export function checkRespelled(table: string, text: StoredText): string | undefined {
+  if (!mayBeRespelled(text)) return undefined
+  const type = sqlName(text.type)
+  const message =
+    `column "${text.field.name}" of ${table} holds text, but "${nameOf(text)}" of the files was inferred as ${type} for ` +
     `the steps before this write, so the stored text may differ from that of the files: to keep it, ${declaration(text, VARCHAR)}`
-  )
+  if (text.isIndirect) return message
+  throw sqlInvalid(`${message}. To store SQL's spelling, declare its inferred type there`)
 }
 
 /** The warning for a value that is read as text, although an option of the reader names its format. */

@@ -26,7 +26,7 @@ import { booleansWarning, numbersWarning } from './text-warnings.ts'
 import type { FileValue, RowOrigins } from '../../duckdb/file-values.ts'
 import type { Field } from '../log/schema.ts'
 import { rowCountOf, statisticsOf } from '../read/statistics.ts'
-import { rewriteWarning, storedTexts, unusedFormatWarning } from './file-text.ts'
+import { checkRespelled, storedTexts, unusedFormatWarning } from './file-text.ts'
 import { isUntyped } from './kept-types.ts'
 import { withStatsColumns } from './stats-columns.ts'
 import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
@@ -151,14 +151,15 @@ export class Transaction implements Disposable {
   }
 
   /**
-   * Chooses the values of CSV and JSON files to read as text. The commit warns of those that become text only later.
+   * Chooses the values of CSV and JSON files to read as text.
    * @param targets The table's column for each column of the rows, if it is stored.
+   * @throws SQL_INVALID if one cannot keep its spelling
    */
   async chooseTexts(origins: RowOrigins, targets: TableFiles['targets']): Promise<FileValue[]> {
     const texts = await storedTexts(origins, targets)
     for (const text of texts) {
       const { field, column, givenType, isReadable } = text
-      this.#warnOfText(field, (isReadable ? unusedFormatWarning : rewriteWarning)(this.#path, text))
+      this.#warnOfText(field, (isReadable ? unusedFormatWarning : checkRespelled)(this.#path, text))
       if (!isReadable) continue
       // JSON tells numbers from text. Digits in CSV suggest a wrong type only for a column that has had no value yet.
       if (column.reader === 'json' || (this.#base !== undefined && isUntyped(field, this.#base)))

@@ -52,8 +52,8 @@ import { withInstantsAsWritten } from '../../meanings/result-instants.ts'
 import { withMeanings } from '../../meanings/result-columns.ts'
 import { AFTER_BINDING, BEFORE_BINDING, type DeclaredQuery } from './binding-passes.ts'
 import type { QuerySpec } from './query-spec.ts'
+import { castTextOperands } from '../../meanings/text-operands.ts'
 import { lineageOf } from '../../meanings/typed-lineage.ts'
-import { warnOfLoss } from '../../meanings/loss-warnings.ts'
 
 /** A query that serves another one, with its tables if they are resolved already. */
 type Part = Statement & { sources?: ReadonlyMap<string, TableSource> }
@@ -205,9 +205,7 @@ class QueryRun {
     const lineage = query.lineage()
     const marked = await withMeanings(described, lineage.result(described), query)
     const columns = await withCollations(marked, tree, binder)
-    const origins = await fileOrigins(columns, lineage, query.sources, this.#action, text =>
-      warnOfLoss(query, text),
-    )
+    const origins = await fileOrigins(columns, lineage, query.sources, this.#action)
     return this.#bound(columns, origins, tree, rowsMax => this.#planTree(query, rowsMax))
   }
 
@@ -227,6 +225,7 @@ class QueryRun {
     const sources = new Map<string, TableSource>()
     const schemas = new Map<string, TypedColumn[]>()
     const tables = new Map<string, TableColumn[]>()
+    const inferred = new Map<string, TableColumn[]>()
     const dates: DateColumn[] = []
     for (const table of outerTables(tree)) {
       const written = nameOf(table)
@@ -239,8 +238,10 @@ class QueryRun {
       sources.set(name, source)
       schemas.set(name, columns)
       tables.set(name, await source.columns(action))
+      if (spec.textSources !== undefined) inferred.set(name, await found.columns(action))
       dates.push(...(await this.#datesOf(name, written, source)))
     }
+    await castTextOperands({ tree, binder, spec, tables, inferred })
     const clocks = spec.clocks ?? new Map<string, [string, string]>()
     const lineage = (): QueryLineage => lineageOf(tree, tables, spec)
     return { tree, spec, binder, schemas, tables, dates, clocks, lineage, sources, catalog }

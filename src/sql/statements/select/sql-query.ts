@@ -234,10 +234,16 @@ export class SqlQuery implements ComputedSource {
   }
 
   async withText(texts: readonly FileValue[], action: ActionContext): Promise<SqlQuery> {
-    const own = valuesFrom(await this.ownOrigins(action), texts)
+    const origins = await this.ownOrigins(action)
+    const own = valuesFrom(origins, texts)
     if (own.length === 0) return this
     const textSources = new TextSources(own)
-    const query = await this.unbound(textSources, action)
+    // Operands are cast back, so the query's text stays the one for their inferred types.
+    const passed = own.filter(value => !origins.isOperand?.(value))
+    const query = await this.unbound(
+      passed.length < own.length ? new TextSources(passed) : textSources,
+      action,
+    )
     const { text, parameters, settings } = query.#spec
     query.#spec = {
       ...this.#spec,

@@ -70,37 +70,103 @@ test.each(
   expect(warnings).toEqual([])
 })
 
+describe('a step that uses an inferred type', () => {
+  // As text, 10.50 would be the least version, and its time the latest.
+  const ROWS = [
+    { v: '1.10', due: DUE },
+    { v: '1.1', due: '2026-03-02T13:00:00Z' },
+    { v: '10.50', due: '2026-03-02T23:00:00+11:00' },
+    { v: '9.0', due: '2026-03-02T15:00:00Z' },
+  ]
+  const files = {
+    '/b.csv': `id,v,due\n${ROWS.map(({ v, due }, at) => `${at + 2},${v},${due}\n`).join('')}`,
+    '/b.json': JSON.stringify(ROWS.map((row, at) => ({ id: at + 2, ...row }))),
+  }
+  const ALL = [0, 1, 2, 3]
+  const insert = (rest: string, source = frame) => run(`insert into t ${rest}`, source)
+
+  test.each(
+    Object.entries({
+      'a sort': [insert(`from '/b.csv' order by v`), ALL],
+      'a sort by position': [insert(`from '/b.csv' order by 3, 2`), ALL],
+      'a sort by all': [insert(`from '/b.csv' order by all`), ALL],
+      'a limit': [insert(`from '/b.csv' order by v desc limit 1`), [2]],
+      'a limit by an alias': [insert(`select id, v as w, due from '/b.csv' order by w desc limit 1`), [2]],
+      'a comparison': [insert(`from '/b.csv' where v > 2`), [2, 3]],
+      'a list': [insert(`from '/b.csv' where v in (9, 10.5) or v between 20 and 30`), [2, 3]],
+      arithmetic: [insert(`from '/b.csv' where v + 1 > 10`), [2]],
+      'a function': [insert(`from '/b.csv' where hour(due) = 12`), [0, 2]],
+      'a printed value': [insert(`from '/b.csv' where v::text = '10.5'`), [2]],
+      'an offset': [insert(`from '/b.json' where due < '2026-03-02T14:15:00+02:00'`), [2]],
+      'a subquery': [insert(`from '/b.csv' where v > (select avg(v) from '/b.csv')`), [2, 3]],
+      'a window': [insert(`from s qualify row_number() over (order by due) = 1`), [2]],
+      'a partition': [insert(`from s qualify row_number() over (partition by v) = 1`), ALL],
+      'a group': [insert(`select min(id), v, arg_min(due, v) from s group by v`), ALL],
+      DISTINCT: [insert(`select distinct on (v) * from s`), ALL],
+      'a union': [insert(`from '/b.csv' union select 0, '', 'x'`), ALL],
+      'an RDD': [insert('from s where v > 2', rdd), [2, 3]],
+      'an inner query': [insert('from s where v < 10', mesh => mesh.sql(`from '/b.csv' where v > 2`)), [3]],
+      'the source of a MERGE': [
+        run(`merge into t using (from '/b.csv' where v > 2) s using (id) ${UPSERT}`),
+        [2, 3],
+      ],
+      'a sorted DataFrame': [
+        append(mesh =>
+          frame(mesh)
+            .orderBy(e => e.v.desc())
+            .limit(1),
+        ),
+        [2],
+      ],
+      'a filtered DataFrame': [append(mesh => frame(mesh).where(e => e.v.gt(2))), [2, 3]],
+      'a DataFrame in another zone': [
+        append(mesh => mesh.read.json('/b.json', { timeZone: 'Asia/Tokyo' }).where(e => e.due.hour().eq(21))),
+        [0, 2],
+      ],
+    }),
+  )('has that type, and the column gets the text of the file: %s', async (_, [write, kept]) => {
+    const { mesh, warnings, stored } = await local(TABLE, files)
+    await write(mesh)
+    expect(await stored()).toEqual(kept.map(at => ROWS[at]))
+    expect(warnings).toEqual([])
+  })
+
+  test.each([
+    'insert into t by name select 2 as id, max(v) as v from FILE',
+    'insert into t by name select id, coalesce(v, 0) as v from FILE',
+    'insert into t (id, v) select id, v from FILE order by 2 limit 1',
+    'insert into t (id, v) select id, v from FILE union all select 3, 0.5',
+    'merge into t using FILE s using (id) when not matched and s.v::double > 2 then insert *',
+  ])('is refused if it cannot pass on the text, until a type is declared: %s', async sql => {
+    const { mesh, stored } = await local(TABLE, files)
+    await expect(mesh.execute(sql.replace('FILE', `'/b.csv'`))).rejects.toThrow(
+      /"v" .* may differ .*'VARCHAR'/,
+    )
+    expect(await stored()).toEqual([])
+    await mesh.execute(sql.replace('FILE', `read_csv('/b.csv', types = {v: 'DOUBLE'})`))
+    expect(await stored()).not.toEqual([])
+  })
+})
+
 test.each(
   Object.entries({
-    'a filter': run(`insert into t from '/b.csv' where hour(due) = 12`),
-    'a filter under another name': run(
-      `insert into t select id, v, due from (select *, due as d from '/b.json') where d < '2026-03-02 13:00'`,
-    ),
     'a cast': run(`insert into t select id, v, due::text from '/b.json'`),
-    'a union with a time': run(
-      `insert into t select id, v, due from '/b.json' union all select 0, '', '2026-01-01'::date`,
-    ),
-    'a sort by position': run(`insert into t select id, v, due from '/b.csv' order by 3`),
-    'a union that compares rows': run(
-      `insert into t select id, v, due from '/b.json' union select 0, '', 'x'`,
-    ),
-    'a sort': append(mesh => mesh.read.json('/b.json').orderBy(e => e.due)),
     'a function': append(mesh =>
       mesh.csv('/b.csv', { header: true, types: { v: 'string' }, infer: true }).map(row => row),
     ),
     'a function after a query': append(mesh => mesh.sql(`from '/b.json'`).map(row => row)),
-    'a condition of an insertion': run(
-      `merge into t using '/b.csv' s using (id) when not matched and hour(s.due) = 12 then insert *`,
-    ),
-    'a condition of an update': run(
-      `merge into t using '/b.csv' s on hour(s.due) = 12 when matched then update set *`,
-    ),
   }),
-)('a step gets the inferred type, and the rewritten text a warning: %s', async (_, write) => {
+)('a value that the program converts has the inferred type, with a warning: %s', async (_, write) => {
   const { mesh, warnings, stored } = await local()
   await write(mesh)
   expect(await stored()).toEqual([{ v: '1.10', due: expect.stringMatching(/^2026-03-02[ T]12:30:00/) }])
   expect(warnings).toEqual([expect.stringMatching(/column "due" .* may differ .*'(VARCHAR|string)'/)])
+})
+
+test('a text that is built from a value does not change how that value is stored', async () => {
+  const { mesh, stored } = await local()
+  await mesh.execute(`insert into t select id, v, concat('version ', v) from '/b.csv'`)
+  expect(await stored()).toEqual([{ v: '1.10', due: 'version 1.1' }])
 })
 
 test(`a DataFrame's cast of an inferred number gives that warning`, async () => {
@@ -151,13 +217,17 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(/column "v" .* no effect.* as 'DATE'/)])
 })
 
-test('the rows of a DataFrame keep their types after a save, and cached ones are saved as they are', async () => {
-  const { mesh, warnings } = await local()
+test('the rows of a DataFrame keep their types after a save, and cached ones have lost their text', async () => {
+  const { mesh, stored } = await local()
   const rows = frame(mesh).select('id', 'v')
   await rows.saveAsTable('t', APPEND)
   expect(await rows.cache().collect()).toEqual([{ id: 2n, v: 1.1 }])
-  await rows.saveAsTable('t', APPEND)
-  expect(warnings).toEqual([expect.stringMatching(/column "v" .* may differ/)])
+  await expect(rows.saveAsTable('t', APPEND)).rejects.toThrow(/column "v" .* may differ/)
+  await mesh.read
+    .csv('/b.csv', { schema: { id: 'INT', v: 'VARCHAR' } })
+    .cache()
+    .saveAsTable('t', APPEND)
+  expect((await stored()).map(({ v }) => v)).toEqual(['1.10', '1.10'])
 })
 
 test('nested text, and objects for a text column, stay as they are', async () => {
@@ -197,7 +267,9 @@ test('other columns are inferred, and their values must fit', async () => {
     '/a.csv': 'id,v,day\n2,25.03.2024,25.03.2024\n',
     '/b.csv': 'id,v\n2.5,1.10\n',
   })
-  await mesh.execute(`insert into t from '/a.csv'; insert into t select 3, day, day from '/a.csv'`)
+  await expect(mesh.execute(`insert into t select 3, day, day from '/a.csv'`)).rejects.toThrow('may differ')
+  await mesh.execute(`insert into t from '/a.csv';
+    insert into t select 3, day, day from read_csv('/a.csv', types = {day: 'DATE'})`)
   const day = new Date('2024-03-25')
   expect(await stored()).toEqual([
     { v: '25.03.2024', day },

@@ -221,15 +221,16 @@ test.each([
   'delete from t using FILE s where t.v = s.v',
   'delete from t where v in (select v::text from FILE)',
   'delete from t where id in (select t.id from t join FILE using (v))',
-])('a comparison with a text column warns, and its remedy works: %s', async sql => {
+])('a comparison with a text column is refused, and its remedy works: %s', async sql => {
   const said = []
   await using own = createLocal({ files: { '/a.csv': 'id,v\n1,1.10\n' }, onWarning: text => said.push(text) })
   await own.execute(`create table t as from (values (8, '1.1'), (9, '1.10')) v(id, v)`)
+  await expect(own.execute(sql.replace('FILE', `'/a.csv'`))).rejects.toThrow(
+    /"v" .* compared with a text column.* as 'VARCHAR'/,
+  )
   await own.execute(sql.replace('FILE', `read_csv('/a.csv', types = {v: 'VARCHAR'})`))
   expect(await own.table('t').collect()).toEqual([{ id: 8, v: '1.1' }])
   expect(said).toEqual([])
-  await own.execute(sql.replace('FILE', `'/a.csv'`))
-  expect(said).toEqual([expect.stringMatching(/"v" .* compared with a text column.* as 'VARCHAR'/)])
 })
 
 test('a key of JSON text matches the list that it was stored as', async () => {
