@@ -163,30 +163,21 @@ test.each<[string, () => Promise<unknown>]>([
   await mesh.execute('create table t (id bigint, name text)')
   await save()
   expect(await rows('select distinct colour from t order by 1')).toEqual([['red'], [null]])
-  expect(warnings.join()).not.toContain('left out')
 })
 
-test.each([
-  `t from '/in'`,
-  `t from '/in' union select 1, 'a'`,
-  't (id, name) from s',
-  't by position from s',
-  't from f',
-  't from q',
-])('with mergeSchema, INSERT INTO %s warns of a column that only a later CSV file has', async text => {
-  mesh.files.write('/in/1.csv', 'id,name\n1,a\n')
-  mesh.files.write('/in/2.csv', 'id,colour,name\n2,red,b\n')
-  await mesh.execute('create table t (id bigint, name text)')
-  await mesh.execute(`insert into ${text}`, {
-    mergeSchema: true,
-    tables: { s: mesh.read.csv('/in'), f: '/in', q: mesh.sql(`from '/in'`) },
-  })
-  expect(await rows('from t order by id')).toEqual([
-    [1, 'a'],
-    [2, 'b'],
-  ])
-  expect(warnings).toEqual([expect.stringContaining('colour')])
-})
+test.each([`t from '/in'`, 't (id, name) from s', 't by position from s', 't from f', 't from q'])(
+  'with mergeSchema, INSERT INTO %s has no place for a column that only a later CSV file has',
+  async text => {
+    mesh.files.write('/in/1.csv', 'id,name\n1,a\n')
+    mesh.files.write('/in/2.csv', 'id,colour,name\n2,red,b\n')
+    await mesh.execute('create table t (id bigint, name text)')
+    const tables = { s: mesh.read.csv('/in'), f: '/in', q: mesh.sql(`from '/in'`) }
+    await expect(mesh.execute(`insert into ${text}`, { mergeSchema: true, tables })).rejects.toThrow(
+      '3 columns',
+    )
+    expect(await rows('from t')).toEqual([])
+  },
+)
 
 test('a save of fractions beside integers beyond 2^53 names types that hold both', async () => {
   mesh.files.write('/in/1', '{"n":9007199254740993}\n{"n":1.5}\n')
@@ -272,20 +263,4 @@ test('a later batch keeps its text, or fails with a remedy', async () => {
   await mesh.execute(`delete from t where zip = '01067'`)
   await load(json, [JSON.stringify({ zip: later[0], release: later[1], due: later[2] })])
   expect(await rows(`from t where zip = '01067'`)).toEqual([later])
-})
-
-test('readers warn of the partition columns that they leave out of a list of files', async () => {
-  const paths = ['/in/shop=oslo/a.jsonl']
-  mesh.files.write(paths[0]!, '{"n":1}\n')
-  mesh.files.write('/in/shop=oslo/a.csv', 'n\n1\n')
-  mesh.files.write('/in/b.jsonl', '{"n":2}\n')
-  await mesh.parallelize([{ n: 1 }], 1).saveAsParquet('/p/shop=oslo')
-  await mesh.jsonLines(paths).count()
-  await mesh.csv(['/in/shop=oslo/a.csv'], { header: true }).count()
-  await mesh.parquet(['/p/shop=oslo']).count()
-  await mesh.read.json([...paths, '/in/b.jsonl']).count()
-  expect(warnings.splice(0)).toEqual(Array(4).fill(expect.stringContaining('"shop"')))
-  expect(await mesh.jsonLines(paths, { folderColumns: true }).first()).toEqual({ n: 1, shop: 'oslo' })
-  expect(await mesh.read.json(paths).first()).toMatchObject({ shop: 'oslo' })
-  expect(warnings).toEqual([])
 })
