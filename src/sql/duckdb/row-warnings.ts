@@ -2,14 +2,9 @@ import type { Database } from './database.ts'
 import type { FragmentHost } from './fragment-host.ts'
 
 /**
- * Warnings that the SQL of a task raises for a row. Each has a sequence, since advancing one is the only side effect that
- * an expression can have. The SQL finds it through a variable, which is NULL on a peer that does not know these warnings.
+ * Warnings that the SQL of a task raises for a row. Only the writes of clients up to 0.8.0 have them. Each has a sequence, which
+ * the SQL finds through a variable and advances.
  */
-
-/** SQL that raises the warning with this index, and is true. */
-export function raiseWarning(index: number): string {
-  return `nextval(getvariable('${sequenceOf(index)}')::VARCHAR) IS DISTINCT FROM 0`
-}
 
 export async function declareWarnings(warnings: readonly string[], database: Database): Promise<void> {
   const statements = Array.from(warnings.keys(), sequenceOf).map(
@@ -22,7 +17,7 @@ export async function declareWarnings(warnings: readonly string[], database: Dat
 export async function reportWarnings(
   warnings: readonly string[],
   database: Database,
-  host: FragmentHost,
+  host: Pick<FragmentHost, 'warn'>,
 ): Promise<void> {
   if (warnings.length === 0) return
   const tests = warnings.map((_, index) => `nextval('${sequenceOf(index)}') > 1`)

@@ -21,7 +21,6 @@ import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 import { alterStatement, type NewType } from './type-paths.ts'
 import { lacksValues, UNTYPED_MARK } from './wider-types.ts'
-import { raiseWarning } from '../../duckdb/row-warnings.ts'
 import type { MarkedFile } from '../../../rdd/plan/fragment.ts'
 
 /** Maps the columns of a query to those of a table's data files. */
@@ -42,8 +41,6 @@ export interface TableFiles {
   given: { field: Field; type: DataType }[]
   /** The table's column for each column of the query, if it is stored. */
   targets: (Field | undefined)[]
-  /** The warnings that `select` may raise. */
-  warnings: string[]
   /** The changes that the errors of `select` may advise, by the end of their message. */
   widenings: Map<string, NewType>
   /** The wall-clock columns that get instants as local times, whereas a save of the same rows would store their time in UTC. */
@@ -162,7 +159,7 @@ export function tableFiles(
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
   const localized = new Set<string>()
-  const { warnings, widenings, options } = castMessages(table, match)
+  const { widenings, options } = castMessages(table, match)
   const fitted = fields.map(field => {
     const at = targets.indexOf(field)
     if (at < 0 && !field.nullable)
@@ -197,7 +194,6 @@ export function tableFiles(
     targets: isUpdate
       ? [...fields, undefined, ...updates.map(({ column }) => fieldNamed(fields, column))]
       : targets,
-    warnings,
     widenings,
     localized,
     keepsValues:
@@ -221,14 +217,12 @@ function refusesNulls(type: DeltaType): boolean {
   return !(type.type === 'array' ? type.containsNull : type.valueContainsNull)
 }
 
-/** The warnings and remedies of a write's casts. Each is recorded when a cast asks for it. */
+/** The remedies of a write's casts. Each is recorded when a cast asks for it. */
 function castMessages(
   table: string,
   match: ColumnMatch,
-): Pick<TableFiles, 'warnings' | 'widenings'> & { options: CastOptions } {
-  const warnings: string[] = []
+): Pick<TableFiles, 'widenings'> & { options: CastOptions } {
   const widenings = new Map<string, NewType>()
-  const warn = (text: string): string => raiseWarning(warnings.push(text) - 1)
   const options: CastOptions = {
     advise: (path, type) =>
       `: convert the value, or change the type, as in ${alterStatement(table, { path, type })}`,
@@ -238,7 +232,7 @@ function castMessages(
       return advice
     },
   }
-  return { warnings, widenings, options }
+  return { widenings, options }
 }
 
 /** Whether the `Date` values of a query outside UTC go to a column of wall-clock times. */

@@ -69,7 +69,6 @@ export function savedAs(
         options: copyOptions({ format: 'parquet' }),
         partitionBy: saved.partitionBy,
         statistics: true,
-        ...(saved.warnings.length > 0 && { warnings: saved.warnings }),
       },
     }
   const partitionBy = [saved.partitionBy ?? []].flat()

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest'
-import { raiseWarning } from '../../../../src/sql/duckdb/row-warnings.ts'
+import { describe, expect, test, vi } from 'vitest'
+import { declareWarnings, reportWarnings } from '../../../../src/sql/duckdb/row-warnings.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -351,7 +351,7 @@ describe('a code for a numeric column', () => {
     await mesh.execute(
       `insert into t values (2, '007', '007'), (3, '+15550101', ''), (4, '12E3', ''), (5, '1_000', ''), (6, '000', ''), (7, 8, '')`,
     )
-    expect((await stored()).map(({ n, v }) => `${n} ${v}`.trim())).toEqual([
+    expect((await stored()).map(({ n, v }) => [n, v].join(' ').trim())).toEqual([
       '7 007',
       '15550101',
       '12000',
@@ -370,9 +370,12 @@ describe('a code for a numeric column', () => {
   })
 })
 
-describe('the warning of a row', () => {
-  test('does not fail on a peer that does not know the warning', async () => {
-    await using database = await Database.open({})
-    expect(await database.rows(`SELECT ${raiseWarning(0)}`)).toEqual([[true]])
-  })
+test('a task reports the warning that the SQL of a 0.8.0 client raises for a row', async () => {
+  await using database = await Database.open({})
+  const texts = ['unused', 'raised']
+  const warn = vi.fn<(text: string) => void>()
+  await declareWarnings(texts, database)
+  await database.rows(`SELECT nextval(getvariable('__warning1')::VARCHAR) IS DISTINCT FROM 0`)
+  await reportWarnings(texts, database, { warn })
+  expect(warn.mock.calls.map(([text]) => text)).toEqual(['raised'])
 })

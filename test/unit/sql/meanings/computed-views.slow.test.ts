@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
 
-const { mesh, rows, warnings } = useLocalTable()
+const { mesh, rows } = useLocalTable()
 
 const IS_UPDATE = `_change_type = 'update_postimage'`
 

@@ -8,7 +8,7 @@ import { WAYS } from '../../../support/sql/ways.ts'
 
 type Options = Partial<TableChangesOptions>
 
-const { mesh, rows, latest, commit, warnings } = useLocalTable()
+const { mesh, rows, latest, commit } = useLocalTable()
 const tuning = WAYS['by key']
 
 /** Runs the loop. @returns the sorted rows of each batch, as text */
