@@ -155,7 +155,7 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
   const fraction = `WHEN ${ordinary} THEN CASE ${serialFrom(FRACTIONAL_SERIAL_MIN)} ELSE 'fraction' END`
   const unread = `${unparsed} WHEN ${value} IS NULL THEN 'code'`
   // These classes give the inference of notations its examples: 1.200, and 950.
-  const grouped = `WHEN ${matches(text, String.raw`-?\d{1,3}\.\d\d0`)} THEN 'grouped' WHEN NOT contains(${text}, '.') THEN 'whole'`
+  const grouped = `WHEN ${matches(text, String.raw`-?\d{1,3}\.\d\d0`)} THEN 'grouped' WHEN NOT contains(${text}, '.') THEN 'whole' || strlen(ltrim(${text}, '-'))`
   const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
     `CASE ${inferred.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +

@@ -209,7 +209,9 @@ function numberNotation(
 /** Spreadsheets write semicolons where commas are decimal. And no program prints both 950 and 1.200 as decimals. */
 function mayGroupByPoints(values: readonly string[], delimiter: string | undefined): boolean {
   if (delimiter === ';') return true
-  return values.some(value => !value.includes('.')) && values.some(value => /\.\d\d0$/.test(value))
+  // Commas suggest decimal points, and 2 is of the same size as 1.250.
+  const whole = delimiter === ',' ? /^-?\d{2,}$/ : /^-?\d+$/
+  return values.some(value => whole.test(value)) && values.some(value => /\.\d\d0$/.test(value))
 }
 
 function dateNotation(
