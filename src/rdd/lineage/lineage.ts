@@ -2,7 +2,6 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import type { ClosureLinks, PackageDependency, TracedClosure } from '../../closure/index.ts'
-import type { Ambiguous } from '../../rows/types/data-type.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { Fragment, TableVersion } from '../plan/fragment.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
@@ -154,8 +153,8 @@ export type Lineage = LineageBase &
           declared: readonly string[]
           /** Reads the files with strings in these columns. @param listed The files, if they have been listed. */
           withText(columns: readonly string[], listed: FoundFile[] | undefined): Lineage
-          /** Samples the files for the columns that stay text because they have several readings. */
-          ambiguities(listed: FoundFile[], options: AbortOptions): Promise<Map<string | number, Ambiguous>>
+          /** Samples the files for the columns that stay text because they have several readings, each with its error. */
+          ambiguities(listed: FoundFile[], options: AbortOptions): Promise<Map<string | number, string>>
         }
         /** Finds the files, once. @param resolve Gives those that the paths stand for. */
         find?: (resolve: () => Promise<FoundFile[]>, options: AbortOptions) => Promise<FoundSource>

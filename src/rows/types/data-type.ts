@@ -69,15 +69,8 @@ export interface TextType {
    * - `mixed-json`: the text of JSON strings with some numbers or booleans among them
    */
   meaning: 'sql' | 'no-values' | 'no-fields' | 'mixed-json'
-  ambiguous?: Ambiguous
-}
-
-/** A column of a file is text because its values have several readings as dates or numbers. */
-export interface Ambiguous {
-  /** Its name in the file. */
-  column: string
-  /** Names a value, and the options that choose a reading. */
-  advice: string
+  /** Set for a column of a file whose values have several readings as dates or numbers: the error for such a use. */
+  ambiguous?: string
 }
 
 /** A date and time that is stored without a zone. */

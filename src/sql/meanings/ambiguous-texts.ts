@@ -1,4 +1,3 @@
-import type { Ambiguous } from '../../rows/types/data-type.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type { ValueLineage } from '../lineage/flows.ts'
 import { argumentsOf, calledName, castKind } from '../parser/nodes.ts'
@@ -11,16 +10,12 @@ import { OperandTypes } from './operand-types.ts'
 const ORDERING = /^(?:min|max|greatest|least|median|COMPARE_(?:LESS|GREATER|(?:NOT_)?BETWEEN).*)$/
 const ISO_DATE = /^\d{4}-\d\d-\d\d/
 
-/** Set if a value is that of a CSV column which has stayed text because it has several readings. */
-export function ambiguityIn(value: ValueLineage): Ambiguous | undefined {
+/** The error for using a value as a date or number, if it is that of a CSV column which has stayed text because it has several readings. */
+export function ambiguityIn(value: ValueLineage): string | undefined {
   const texts = value.flatMap(({ how, type, to }) =>
     how === 'passed' && to.length === 0 && type?.kind === 'text' ? type : [],
   )
   return texts.find(({ ambiguous }) => ambiguous !== undefined)?.ambiguous
-}
-
-export function ambiguityError({ column, advice }: Ambiguous): Error {
-  return sqlInvalid(`column "${column}" is text, because ${advice}`)
 }
 
 /**
@@ -32,11 +27,11 @@ export async function refuseAmbiguousTexts(query: CheckedQuery): Promise<void> {
   const { tree, tables, binder } = query
   if (![...tables.values()].flat().some(({ type }) => type.kind === 'text' && type.ambiguous)) return
   const types = new OperandTypes(query)
-  const among = (operands: readonly Expression[]): Ambiguous | undefined =>
+  const among = (operands: readonly Expression[]): string | undefined =>
     ambiguityIn(operands.flatMap(part => types.lineageOf({ part })))
   const refuse = (operands: readonly Expression[]): void => {
     const found = among(operands)
-    if (found !== undefined) throw ambiguityError(found)
+    if (found !== undefined) throw sqlInvalid(found)
   }
   const isTyped = async (part: Expression, scope: Query): Promise<boolean> =>
     ISO_DATE.test(types.textOf(part) ?? '') ||

@@ -29,7 +29,6 @@ import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.
 import { withLists } from '../../duckdb/sql-types.ts'
 import { instantText } from '../../duckdb/value-text.ts'
 import { jsonText } from '../../duckdb/json-value.ts'
-import { ambiguityError } from '../../meanings/ambiguous-texts.ts'
 import { dataTypeOf, duckTypeOf, holdsText, scalarOf, type DeltaType, type Field } from '../log/schema.ts'
 import { DECLARED_TYPE, typesIn } from './table-schema.ts'
 import type { NewType, TypePath } from './type-paths.ts'
@@ -155,7 +154,7 @@ function castScalar(source: Source, target: Target, to: DeltaScalar): string {
   const isTime = isDateOrTimestamp(to)
   if (isSameType(from, to)) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
   if (to.kind === 'text') return asText(source, target.depth)
-  if (from.kind === 'text' && from.ambiguous !== undefined) throw ambiguityError(from.ambiguous)
+  if (from.kind === 'text' && from.ambiguous !== undefined) throw sqlInvalid(from.ambiguous)
   if (isContainer(from)) return checked(source, target, 'false', 'NULL')
   if (from.kind === 'enum') return castScalar({ value: `${value}::VARCHAR`, type: VARCHAR }, target, to)
   const conversion = conversionOf(value, from, to)

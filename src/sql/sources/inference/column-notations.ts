@@ -1,6 +1,7 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import {
   ambiguityText,
+  ambiguousUse,
   commonEvidence,
   givenEvidence,
   inferNotations,
@@ -136,7 +137,7 @@ export function applyNotations(
     const ambiguity = found.find(each => each.kind === 'ambiguous')
     if (doubtful !== undefined && ambiguity !== undefined) {
       const advice = ambiguityAdvice(ambiguity, format, syntax)
-      for (const column of alike) column.type = { ...VARCHAR, ambiguous: { column: column.column, advice } }
+      for (const column of alike) column.type = { ...VARCHAR, ambiguous: ambiguousUse(column.column, advice) }
       warnings.add(
         doubtful,
         ambiguity.example,

@@ -1,9 +1,8 @@
 import { hasCode } from '../../../../base/errors.ts'
-import type { Ambiguous } from '../../../../rows/types/data-type.ts'
 import { damageOf, isTruncation } from '../corrupt-files.ts'
 import type { CsvColumn, CsvColumns } from './csv-columns.ts'
 import { CsvInput } from './csv-input.ts'
-import { ambiguityText, commonEvidence } from './csv-notation.ts'
+import { ambiguityText, ambiguousUse, commonEvidence } from './csv-notation.ts'
 import type { CommonSchema, CsvOptions } from './csv-options.ts'
 import type { CsvType } from './csv-types.ts'
 import { spelt, type ColumnKey } from './csv-warnings.ts'
@@ -23,7 +22,7 @@ export async function csvDelimiter(input: FileInput, options: CsvOptions): Promi
 export async function commonSchema(
   inputs: readonly FileInput[],
   options: CsvOptions,
-): Promise<Required<CommonSchema> & { ambiguities: Map<ColumnKey, Ambiguous> }> {
+): Promise<Required<CommonSchema> & { ambiguities: Map<ColumnKey, string> }> {
   const count = Math.min(inputs.length, SAMPLED.filesMax)
   const sampled = Array.from(
     { length: count },
@@ -50,9 +49,9 @@ export async function commonSchema(
   const trusted = options.ignoreCorruptFiles === true ? await withoutGarbled(samples) : samples
   for (const { key, type } of trusted.flatMap(({ columns }) => columns))
     types.set(key, (types.get(key) ?? type) === type ? type : 'string')
-  const ambiguities = new Map<ColumnKey, Ambiguous>()
+  const ambiguities = new Map<ColumnKey, string>()
   for (const { key, ambiguity } of trusted.flatMap(({ columns }) => columns))
-    if (ambiguity) ambiguities.set(key, { column: `${key}`, advice: ambiguityText(ambiguity, spelt) })
+    if (ambiguity) ambiguities.set(key, ambiguousUse(key, ambiguityText(ambiguity, spelt)))
   return { types: [...types], evidence, ambiguities }
 }
 

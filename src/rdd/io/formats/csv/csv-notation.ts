@@ -124,6 +124,11 @@ export function ambiguityText(
   return `${JSON.stringify(example)} ${doubt}. Name its form with ${choices.map(spelt).join(' or ')}`
 }
 
+/** The error for using such a column as dates or numbers. @param advice From `ambiguityText`. */
+export function ambiguousUse(column: string | number, advice: string): string {
+  return `column "${column}" is text, because ${advice}`
+}
+
 function only<Value>(values: readonly Value[]): Value | undefined {
   return new Set(values).size === 1 ? values[0] : undefined
 }
