@@ -251,7 +251,14 @@ function castsOf(
           !others.every(isNumeral) &&
           !others.every(isBoundNumber)
     const needsText = (mayChange && others.length > 1) || others.length < values.length
-    return needsText ? others.flatMap(item => wrapping(item, 'CAST(', ' AS VARCHAR)')) : []
+    if (!needsText) return []
+    // A write takes only JSON for a list of texts.
+    const isTextList = type?.kind === 'list' && type.item.kind === 'text'
+    return others.flatMap(item =>
+      isTextList
+        ? wrapping(item, 'CAST(to_json(CAST(', ' AS VARCHAR[])) AS VARCHAR)')
+        : wrapping(item, 'CAST(', ' AS VARCHAR)'),
+    )
   })
 }
 

@@ -76,6 +76,8 @@ type Nested = Exclude<DeltaType, string>
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
+const AS_LIST =
+  ', because it is not JSON: to split it at its commas, cast it, or declare the type in its reader'
 const WITH_USING = ': give the new values with USING'
 
 /** @throws SQL_INVALID where no value could fit */
@@ -223,7 +225,10 @@ function isContainer(type: DataType): boolean {
   return !isScalar(type) && type.kind !== 'union'
 }
 
-/** ALTER takes only JSON. A write also takes DuckDB's own syntax, and keeps the spelling of numbers in both. */
+/**
+ * ALTER takes only JSON. A write also takes DuckDB's own syntax, and keeps the spelling of numbers in both. But in that
+ * syntax, any remark in brackets would be a list of texts.
+ */
 function parseNested(source: Source, target: Target, to: Nested): string {
   const { value } = source
   const json = `__v${target.depth}`
@@ -237,7 +242,9 @@ function parseNested(source: Source, target: Target, to: Nested): string {
   const shape = transformType(dataTypeOf(to), part => (isScalar(part) ? VARCHAR : part))
   const opened = { value: `TRY(${value}::${sqlName(shape)})`, type: shape }
   const cast = checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
-  return `CASE WHEN ${LOSSES.jsonSyntax.occurs(conversionOf(value, VARCHAR, shape))} THEN ${asJson} ELSE ${cast} END`
+  const parsed = `CASE WHEN ${LOSSES.jsonSyntax.occurs(conversionOf(value, VARCHAR, shape))} THEN ${asJson} ELSE ${cast} END`
+  if (to.type !== 'array' || !holdsText(to.elementType)) return parsed
+  return checked(source, target, `json_valid(${value})`, parsed, literal(AS_LIST))
 }
 
 function castNested(source: Source, target: Target, to: Nested): string {

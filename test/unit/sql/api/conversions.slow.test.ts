@@ -78,7 +78,8 @@ describe('a value that is given a type', () => {
     [`'[0.123456789012345678]'`, 'DECIMAL(38,18)[]', '[0.123456789012345678]', {}],
     [String.raw`'["a\nb", 1.10]'`, 'VARCHAR[]', '[a\nb, 1.10]', { alter: '[a\nb, 1.1]', sql: '[anb, 1.10]' }],
     [`'{"n" : 0.123456789012345678}'`, 'STRUCT(n DECIMAL(38,18))', `{'n': 0.123456789012345678}`, {}],
-    [`'[a, 1.10]'`, 'VARCHAR[]', '[a, 1.10]', { alter: REFUSED }],
+    [`'[a, 1.10]'`, 'VARCHAR[]', '[a, 1.10]', STRICT],
+    [`'[2026-01-22]'`, 'DATE[]', '[2026-01-22]', { alter: REFUSED }],
     [`'{"tea":2}'`, 'MAP(VARCHAR, INTEGER)', '{tea=2}', { sql: REFUSED }],
   ])('%s as %s', async (value, type, result, others) => {
     for (const [way, convert] of Object.entries(WAYS))
