@@ -1,4 +1,3 @@
-import { badContent } from '../../../base/content/bad-content.ts'
 import {
   ambiguityText,
   ambiguousUse,
@@ -22,6 +21,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn } from './inferred-column.ts'
@@ -177,16 +177,18 @@ function commonType(
   return formats.some(format => format.includes('%M')) ? TIMESTAMP : DATE
 }
 
-/** The error for a column that is declared as numbers or dates, but has several readings as such. */
+/**
+ * The error for a column that is declared as numbers or dates, but has several readings as such. The program lacks an
+ * option, so a stream must not set the file aside as bad content.
+ */
 export function declarationError(
   column: InferredColumn,
   ambiguity: Ambiguity,
   format: 'csv' | 'json',
   syntax: ReaderSyntax,
 ): Error {
-  return badContent(
-    column.sample.path,
-    `column "${nameOf(column)}": ${ambiguityAdvice(ambiguity, format, syntax)}`,
+  return sqlInvalid(
+    `reading ${column.sample.path}: column "${nameOf(column)}": ${ambiguityAdvice(ambiguity, format, syntax)}`,
   )
 }
 

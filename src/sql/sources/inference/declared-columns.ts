@@ -74,7 +74,7 @@ export class DeclaredColumns {
     return this.#columns.filter(isNotable).map(column => [column, this.#classes.get(column)])
   }
 
-  /** @throws BAD_CONTENT for values with several readings */
+  /** @throws SQL_INVALID for values with several readings */
   async applyNotations(notations: Notations, format: 'csv' | 'json', syntax: ReaderSyntax): Promise<void> {
     const { date, timestamp } = this.#options.formats
     const marked: InferredColumn[] = []

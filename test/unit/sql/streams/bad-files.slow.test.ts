@@ -32,6 +32,21 @@ function crash() {
 
 describe('validate', () => {
   test.each([
+    ['a DataFrame', (mesh, paths, more) => mesh.read.csv(paths, { schema: { d: 'DATE' }, ...more })],
+    ['an RDD', (mesh, paths, more) => mesh.csv(paths, { header: true, types: { d: 'date' }, ...more })],
+  ])('dates with two readings stop the loop of %s until it names their format', async (_, reader) => {
+    let more = {}
+    const { mesh, load, read, statuses } = inbox({ '/in/1': 'd\n03/04/2026\n' }, (own, paths) =>
+      reader(own, paths, more),
+    )
+    await expect(load({ validate: read })).rejects.toThrow('dateFormat')
+    expect((await statuses()).join()).not.toContain('aside')
+    more = { dateFormat: '%m/%d/%Y' }
+    await load({ validate: read })
+    expect(await mesh.sql('select month(d)::int as m from t').collect()).toEqual([{ m: 3 }])
+  })
+
+  test.each([
     ['JSON lines', undefined, line, CUT],
     ['truncated gzip', undefined, n => gzipSync(line(n)), gzipSync(line(9).repeat(99)).subarray(0, 25)],
     [

@@ -1,4 +1,4 @@
-import { badContent } from '../../../../base/content/bad-content.ts'
+import { ShoalError } from '../../../../base/errors.ts'
 import { totalLabel } from '../../untidy/classifier.ts'
 import { hasIsoForm } from './csv-dates.ts'
 import {
@@ -96,11 +96,13 @@ export class CsvColumns {
     return isOpen ? new CsvColumns(this.#sample, this.#options, { evidence }) : this
   }
 
-  /** @throws BAD_CONTENT for a column that is declared as numbers or dates, but has several readings as such */
+  /** @throws PLAN_INVALID for a column that is declared as numbers or dates, but has several readings as such */
   checkDeclared(): void {
-    for (const { key, source, ambiguity } of this.all)
-      if (source === 'options' && ambiguity !== undefined)
-        throw badContent(this.#sample.path, `${columnLabel(key)}: ${ambiguityText(ambiguity, spelt)}`)
+    for (const { key, source, ambiguity } of this.all) {
+      if (source !== 'options' || ambiguity === undefined) continue
+      const reason = `${this.#sample.path}: ${columnLabel(key)}: ${ambiguityText(ambiguity, spelt)}`
+      throw new ShoalError('PLAN_INVALID', { reason }, reason)
+    }
   }
 
   /** Why a value after the sample, such as `1.200`, is no number of its column. Undefined if it has one reading. */
