@@ -14,11 +14,17 @@ export const PATH_WRITERS = [
   ...WITH_TWO_PATHS,
 ]
 
-/** Makes these functions of `node:fs` use other paths, for the rest of this thread's life. Native code is not affected. */
-export function redirectPaths(names: readonly string[], redirect: (path: string) => string): void {
-  const redirected = (given: unknown): unknown => {
+/**
+ * Makes these functions of `node:fs` use other paths, for the rest of this thread's life. Native code is not affected.
+ * @param redirect Also learns whether the call may change a file that is at this path.
+ */
+export function redirectPaths(
+  names: readonly string[],
+  redirect: (path: string, isChanged: boolean) => string,
+): void {
+  const redirected = (given: unknown, isChanged: boolean): unknown => {
     const path = given instanceof URL && given.protocol === 'file:' ? fileURLToPath(given) : given
-    return typeof path === 'string' ? redirect(path) : given
+    return typeof path === 'string' ? redirect(path, isChanged) : given
   }
   for (const holder of [fs, fs.promises]) {
     for (const name of names) {
@@ -29,10 +35,18 @@ export function redirectPaths(names: readonly string[], redirect: (path: string)
         Reflect.apply(
           target,
           self,
-          args.map((arg, at) => (at < paths ? redirected(arg) : arg)),
+          args.map((arg, at) => (at < paths ? redirected(arg, mayChange(name, at, args[1])) : arg)),
         )
       Reflect.set(holder, name, new Proxy(original, { apply }))
     }
   }
   syncBuiltinESMExports()
+}
+
+/** @param at The position of the path among the arguments. @param second The flags or options, if the function has any. */
+function mayChange(name: string, at: number, second: unknown): boolean {
+  if (PATH_WRITERS.includes(name)) return at > 0 || !/^(copyFile|cp|mkd)/.test(name)
+  const flags: unknown = /^open(Sync)?$/.test(name) ? second : Reflect.get(Object(second), 'flag')
+  if (typeof flags === 'number') return (flags & (fs.constants.O_WRONLY | fs.constants.O_RDWR)) !== 0
+  return typeof flags === 'string' && /[wa+]/.test(flags)
 }

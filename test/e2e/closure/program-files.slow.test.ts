@@ -43,6 +43,7 @@ describe.each(['processes', 'threads'] as const)('with --tasks %s', tasks => {
     using project = projectWithFiles()
     // A persisted RDD remembers the originals. Once they are replaced, its workers are as if on another machine.
     const main = `${FS}
+      import { execFileSync } from 'node:child_process'
       const WORDS = join(import.meta.dirname, 'words.txt'), DATA = join(import.meta.dirname, 'data')
       await using mesh = await open(), named = await open({ files: ['data'] })
       const texts = () => readdirSync(DATA).map(name => readFileSync(join(DATA, name), 'utf8'))
@@ -52,7 +53,7 @@ describe.each(['processes', 'threads'] as const)('with --tasks %s', tasks => {
         const path = await paths.first()
         renameSync(path, path + '.old')
         cpSync(path + '.old', path, { recursive: true })
-        const rows = paths.map(each => (rmSync(each, { recursive: true }), read(each)))
+        const rows = paths.map(each => (execFileSync('rm', ['-r', each]), read(each)))
         report(await rows.first().catch(error => error.code + ' ' + error.message))
       }
       await elsewhere(mesh, () => WORDS, path => readFileSync(path, 'utf8'))
@@ -64,6 +65,31 @@ describe.each(['processes', 'threads'] as const)('with --tasks %s', tasks => {
       'words.txt',
       refused('runtimeEnv.files'),
       'data/a.txt',
+    ])
+  })
+
+  test('a task cannot change the copy of a file', async () => {
+    using project = projectWithFiles()
+    const main = `import fs from 'node:fs'; import { tmpdir } from 'node:os'
+      await using mesh = await open()
+      const read = () => fs.readFileSync('words.txt', 'utf8')
+      await show(mesh, () => (read(), fs.writeFileSync('words.txt', Buffer.from('new'))))
+      await show(mesh, () => (read(), fs.writeFileSync('words.txt', 'new')))
+      await show(mesh, () => (read(), fs.promises.open('words.txt', 'r+')))
+      await show(mesh, () => (read(), fs.openSync('words.txt', fs.constants.O_WRONLY)))
+      await show(mesh, () => {
+        const folder = fs.mkdtempSync(tmpdir() + '/shoal-copy-'), own = folder + '/own'
+        fs.closeSync(fs.openSync('words.txt', 'r'))
+        fs.copyFileSync('words.txt', own)
+        fs.chmodSync(own, 0o644)
+        fs.appendFileSync(own, '!')
+        const texts = [read(), fs.readFileSync(own, 'utf8')]
+        fs.rmSync(folder, { recursive: true })
+        return texts
+      })`
+    expect(await runEntry(project, cluster(), main)).toEqual([
+      ...Array.from({ length: 4 }, () => refused('a task changes words.txt.*os.tmpdir')),
+      ['words.txt', 'words.txt!'],
     ])
   })
 
