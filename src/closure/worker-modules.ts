@@ -35,8 +35,8 @@ export interface VariableCopy {
 /** Joins the path of a static field. tsc's exports have a dot in their names already, and are resolved first. */
 export const FIELD_SEPARATOR = '.'
 
-/** Ends the name of a copy that has all fields of a constant's instance, as a map. */
-export const ALL_FIELDS = `${FIELD_SEPARATOR}#`
+/** Ends the name of a copy that has all fields of a constant's instance, as a map. After a dot, 0.8.0 would store it as a field. */
+export const ALL_FIELDS = '#'
 
 /** What a constant that workers make themselves must be like. */
 export interface ExpectedState {

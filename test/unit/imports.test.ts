@@ -63,7 +63,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { classes: '*' },
     {
       capture:
-        'capture capture-origins environment-reads function-location link-closures lost-changes own-properties plain-data refusal',
+        'capture capture-origins environment-reads function-location link-closures lost-changes outside-reads own-properties plain-data refusal',
       deserialize: 'captured-objects deserialize parsing-calls preload',
     },
     { program: '*', profiles: '*' },

@@ -1,6 +1,6 @@
 import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
-import { succeeds } from '../../base/fallbacks.ts'
+import { orUndefined } from '../../base/fallbacks.ts'
 import {
   builtinReference,
   isStandardGlobal,
@@ -11,7 +11,15 @@ import {
 import type { CaptureOrigins } from './capture-origins.ts'
 import { holdsNearbyPath, nearbyPaths } from './captured-paths.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
-import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
+import type {
+  Capture,
+  CapturedClosure,
+  EnvironmentRead,
+  FunctionNode,
+  Node,
+  Property,
+  Value,
+} from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
 import { inspector, type InspectedFunction } from '../function-inspector.ts'
 import { isFakeClock, readsClock } from './fake-clock.ts'
@@ -23,6 +31,7 @@ import { changesCopy } from '../syntax/mutations.ts'
 import { variablesRead } from './environment-reads.ts'
 import { assignedExports, isCopiedByMember } from '../imported-values.ts'
 import { withNativeImports } from '../program/vite-imports.ts'
+import { readsOutside } from './outside-reads.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
@@ -52,7 +61,7 @@ export interface CaptureGraph {
   read(holder: object, key: string): unknown
   packaged(name: PackageReference, value: object): Node
   /** Captures a value outside this graph, to test whether it is serializable. */
-  probe: (value: unknown) => unknown
+  probe: (value: unknown) => CapturedClosure
 }
 
 const MOCK_ADVICE =
@@ -65,8 +74,8 @@ const BABEL_IMPORT_ADVICE = 'Babel has compiled its import() to require(); impor
 /** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
 let functionsSeen = 0
-/** The classes whose static private fields are being probed. */
-const probed = new Set<Function>()
+/** A class or one of its static private fields is being probed. */
+let isProbing = false
 /** The property in which a function, such as a udf, says why no closure can capture it. */
 const REFUSAL = Symbol.for('shoal.captureRefusal')
 
@@ -223,23 +232,33 @@ export class FunctionCapturer {
     }
   }
 
-  /** A field whose value cannot be copied keeps what its initializer gives on the worker. */
+  /** A field that is not copied keeps what its initializer gives on the worker. */
   #privateStatics(type: Function, { privateStatics }: FunctionSource): Property[] {
-    if (privateStatics.size === 0 || probed.has(type)) return []
+    if (privateStatics.size === 0 || isProbing) return []
+    const whole = this.#probe(type)
+    // Any member may have put a secret into any field.
+    const mayHoldSecrets = whole === undefined || readsOutside(whole)
     return inspector()
       .privateFields(type)
       .flatMap(([name, value]) => {
+        if (!privateStatics.has(name)) return []
         const key = privateStatics.get(name)
-        if (key === undefined) return []
-        // The value may be an instance of this class.
-        probed.add(type)
-        const isCopyable = succeeds(() => this.#graph.probe(value))
-        probed.delete(type)
-        if (isCopyable)
+        if (!mayHoldSecrets && key !== undefined && this.#probe(value) !== undefined)
           return { key, hidden: true, value: this.#cursor.within(`.${name}`, () => this.#graph.value(value)) }
-        this.#cursor.warn(`${type.name}.${name} cannot be copied, so it starts again on the executing peer`)
+        const why = mayHoldSecrets
+          ? 'may hold a secret of the environment, a file or a package'
+          : 'cannot be copied'
+        this.#cursor.warn(`${type.name}.${name} ${why}, so it starts again on the executing peer`)
         return []
       })
+  }
+
+  /** Captures a value without any static private fields, since it may lead back to their class. Undefined if it is refused. */
+  #probe(value: unknown): CapturedClosure | undefined {
+    isProbing = true
+    const closure = orUndefined(() => this.#graph.probe(value))
+    isProbing = false
+    return closure
   }
 
   /** Checks the specifier of an `import()`. Executors can resolve packages, but not the user's local files. */

@@ -81,7 +81,11 @@ export function relativePaths(
     if (path === resolve()) return []
     if (patterns.some(pattern => covers(pattern, { path, isComputed: false }))) return []
     return (
-      programPath({ path: given, isComputed: false }, patterns, `${given}, in the program's folder,`) ?? []
+      programPath(
+        { path: given, isComputed: false, from: resolve() },
+        patterns,
+        `${given}, in the program's folder,`,
+      ) ?? []
     )
   })
 }

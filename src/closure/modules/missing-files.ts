@@ -33,7 +33,7 @@ export function missingFiles(
       // Workers load no variables from files. Reading such a variable is what fails.
       if (isEarly && isEnvironmentFile(use.path)) continue
       if (!use.isComputed && (travels(use.path) || !existsSync(use.path))) continue
-      if (!use.isComputed && isSentUnasked(use.path)) {
+      if (!use.isComputed && isSentUnasked(use.path, use.from)) {
         files.add(use.path)
         continue
       }

@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path'
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
 import { declaredClosures } from './declared-class.ts'
@@ -13,6 +14,7 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import { indexScopesOf } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
+import { covers } from '../program/path-uses.ts'
 import { isPassed } from '../program/progress.ts'
 import type { SharedHandle } from '../shared-handle.ts'
 import {
@@ -59,6 +61,10 @@ export interface JobModules {
   files: string[]
   /** The broadcasts and accumulators that copied variables refer to. */
   handles: SharedHandle[]
+  /** What tasks may lack on a peer of 0.8.0. */
+  upgradeWarnings: string[]
+  /** The program has evidently changed an instance whose fields such a peer ignores. */
+  needsFields: boolean
 }
 
 export class ModulePlanner {
@@ -147,12 +153,18 @@ export class ModulePlanner {
     const shipments = [...[...shipped].map(shipmentOf), ...this.#repeated]
     this.#warnings.push(...shipments.flatMap(({ warnings }) => warnings))
     this.#warn(running)
-    const missing = missingFiles(this.#reaches(), running, this.#options.runtimeEnv?.files)
+    const patterns = this.#options.runtimeEnv?.files ?? []
+    const missing = missingFiles(this.#reaches(), running, patterns)
     this.#warnings.push(...missing.warnings)
+    // A pattern sends its own files, and leaves out the secrets among them.
+    const unasked = paths.filter(
+      ({ source, reason }) =>
+        reason === undefined && !patterns.some(each => covers(each, { path: source, isComputed: false })),
+    )
     const files = [
       ...shipments.flatMap(each => each.files),
       ...missing.files,
-      ...paths.flatMap(({ source, reason }) => (reason === undefined ? source : [])),
+      ...unasked.map(({ source }) => source),
     ]
     const changed = this.#changedConstants(running, roots)
     const packages = distinctDependencies([
@@ -177,8 +189,17 @@ export class ModulePlanner {
       ...(hasMetadataSymbol() && { hasMetadataSymbol: true }),
     }
     const handles = [...this.#group.copies.values()].flatMap(({ shared }) => shared)
+    const upgradeWarnings = [
+      ...changed.upgradeWarnings,
+      ...unasked
+        .filter(({ path }) => isAbsolute(path))
+        .map(
+          ({ path }) =>
+            `a peer of 0.8.0 reads its own ${path}; if it has none, use runtimeEnv.files and a relative path`,
+        ),
+    ]
     return {
-      modules: { workers, packages, files, handles },
+      modules: { workers, packages, files, handles, upgradeWarnings, needsFields: changed.needsFields },
       warnings: this.#warnings,
     }
   }

@@ -32,6 +32,8 @@ export interface PossibleChange {
   place: string
   /** By the look of all such uses, they only read. */
   isHarmless: boolean
+  /** The use is an assignment, or a call that is made for its effect. */
+  isEvident: boolean
 }
 
 /** Finds code that workers do not run, and that may change a variable that they initialize themselves. */
@@ -56,7 +58,7 @@ export function unsentChanges(
   const mayChange = (variable: TopLevelVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
     if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
-    return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
+    return isMutation(members, mention)
   }
   const changes = new Map<TopLevelVariable, PossibleChange>()
   for (const module of modules) {
@@ -68,19 +70,30 @@ export function unsentChanges(
         const variable = use.on.kind === 'variable' ? use.on.variable : undefined
         if (
           variable === undefined ||
-          changes.get(variable)?.isHarmless === false ||
+          changes.get(variable)?.isEvident === true ||
           !mayChange(variable, use.on.members, use.mention)
         )
           continue
         const isReading =
           hidden.has(variable) && isHarmless(valueOf(variable)?.is, use.on.members, use.mention)
-        if (isReading && changes.has(variable)) continue
+        const isEvident = !isReading && isMutation(use.on.members, use.mention)
+        const known = changes.get(variable)
+        if (known !== undefined && !isEvident && (isReading || !known.isHarmless)) continue
         if (runsOnWorkers({ module, mention }) || isInUnusedFunction({ module, mention }, modules)) continue
-        changes.set(variable, { variable, place: module.placeOf(mention.start), isHarmless: isReading })
+        changes.set(variable, {
+          variable,
+          place: module.placeOf(mention.start),
+          isHarmless: isReading,
+          isEvident,
+        })
       }
     }
   }
   return { changes: [...changes.values()], warnings: ofProperties }
+}
+
+function isMutation(members: readonly string[], mention: Mention): boolean {
+  return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
 }
 
 /** Whether a module's top level may change a constant that workers make themselves, as `container.bind(…)` does. */

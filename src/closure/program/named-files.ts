@@ -1,5 +1,5 @@
-import { statSync } from 'node:fs'
-import { basename, dirname, resolve, sep } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { realPath } from '../packages/package-files.ts'
 import type { OwnModule } from './own-modules.ts'
@@ -7,22 +7,37 @@ import type { OwnModule } from './own-modules.ts'
 /** Larger files may be data sets that only the program reads, so they are sent only if `runtimeEnv.files` says so. */
 const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
 
-const SECRET_NAME = /^\.|^id_|(^|[._-])key$|mesh\.key|secret|credential|password|\.(pem|p12|pfx)$/i
+/** For each part of a path from the project's folder. The dot also stands for `..`, which leads out of the project. */
+const SECRET_NAME = /^\.|^id_|key(?!word)|token(?!iz)|account|secret|credential|passw|\.(pem|p12|pfx)$/i
 const SECRET_FOLDER = /^\.(shoal|ssh|aws|gnupg)$/
+const READABLE_BY_OTHERS = 0o044
 
 /** Files of environment variables hold secrets. */
 export function isEnvironmentFile(file: string): boolean {
   return /(^|\.)env(\.|$)/.test(basename(file))
 }
 
-/** Whether a file may be sent although `runtimeEnv.files` does not name it. Every program of the mesh can read a bundle. */
-export function isSentUnasked(file: string): boolean {
-  if ((sizeOf(file) ?? Infinity) > DATA_FILE_BYTES_MAX) return false
-  const isSecret = (path: string): boolean =>
+/**
+ * Whether a file may be sent although `runtimeEnv.files` does not name it. Every program of the mesh can read a bundle.
+ * @param from The folder that its path was built from.
+ */
+export function isSentUnasked(file: string, from: string): boolean {
+  const stats = orUndefined(() => statSync(file))
+  if (stats?.isFile() !== true || stats.size > DATA_FILE_BYTES_MAX) return false
+  if ((stats.mode & READABLE_BY_OTHERS) === 0) return false
+  const project = packageAround(from) ?? from
+  const isSecret = (root: string, path: string): boolean =>
     isEnvironmentFile(path) ||
-    SECRET_NAME.test(basename(path)) ||
+    relative(root, path)
+      .split(sep)
+      .some(part => SECRET_NAME.test(part)) ||
     path.split(sep).some(part => SECRET_FOLDER.test(part))
-  return !isSecret(file) && !isSecret(realPath(file))
+  return !isSecret(project, file) && !isSecret(realPath(project), realPath(file))
+}
+
+function packageAround(folder: string): string | undefined {
+  if (existsSync(join(folder, 'package.json'))) return folder
+  return dirname(folder) === folder ? undefined : packageAround(dirname(folder))
 }
 
 /** Equal in two processes only if they see the same file or folder, and not a copy. Undefined if there is none. */

@@ -19,6 +19,8 @@ export interface ModulePath {
   isComputed: boolean
   /** What it is built from, such as `__dirname`. */
   base: string
+  /** The folder of the module that builds it. */
+  from: string
   /** The offset of the global or top-level name through which the code obtains it. */
   mentionAt: number
 }
@@ -91,6 +93,7 @@ class ModulePaths {
         path: own.isFolder ? dirname(file) : file,
         isComputed: false,
         base: own.name,
+        from: dirname(file),
         mentionAt: node.start,
       }
     }
@@ -248,7 +251,7 @@ export function describePath({ path, isComputed, base }: ModulePath): string {
  * @param description Its name for a message.
  */
 export function programPath(
-  use: Pick<ModulePath, 'path' | 'isComputed'>,
+  use: Pick<ModulePath, 'path' | 'isComputed' | 'from'>,
   patterns: readonly string[],
   description: string,
 ): ProgramPath | undefined {
@@ -257,10 +260,10 @@ export function programPath(
   const source = resolve(path)
   const identity = fileIdentity(source)
   if (identity === undefined) return undefined
-  if (isSentUnasked(source) || patterns.some(pattern => covers(pattern, { ...use, path: source })))
+  if (isSentUnasked(source, use.from) || patterns.some(pattern => covers(pattern, { ...use, path: source })))
     return { path, source, identity }
   const reason =
-    `${description} does not travel with the function, because folders, secrets and files above 64 MiB are not sent unasked; ` +
+    `${description} does not travel with the function, because folders, possible secrets, and files outside the project or above 64 MiB are not sent unasked; ` +
     'name it in runtimeEnv.files, or read it in the program and capture or broadcast() its content'
   return { path, source, identity, reason }
 }

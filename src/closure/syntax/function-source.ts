@@ -34,8 +34,8 @@ export interface FunctionSource {
   anchor: number
   /** Instances have state that cannot be read or written from outside. */
   privateInstances: boolean
-  /** The static private fields, each with the public name that it has in `text`, so that its value can be set. */
-  privateStatics: ReadonlyMap<string, string>
+  /** The static private fields, each with the public name that it has in `text`, so that its value can be set. One that `in` tests has none. */
+  privateStatics: ReadonlyMap<string, string | undefined>
   /** The methods and accessors of a class, and the static fields that stay in its text because they are functions. */
   members: readonly ClassMember[]
 }
@@ -172,13 +172,21 @@ const FORMER_HASH = '\u01c2'
 
 function analyseClass(text: string, node: ClassExpression): FunctionSource {
   const members = node.body.body
-  const privateStatics = new Map<string, string>()
+  const privateStatics = new Map<string, string | undefined>()
   for (const member of members)
     if (member.type === 'PropertyDefinition' && member.static && member.key.type === 'PrivateIdentifier')
       privateStatics.set(`#${member.key.name}`, FORMER_HASH + member.key.name)
+  const sites = privateStatics.size > 0 ? sitesOf(node) : []
+  for (const { node: each, parent } of sites)
+    if (
+      each.type === 'PrivateIdentifier' &&
+      parent?.node.type === 'BinaryExpression' &&
+      privateStatics.has(`#${each.name}`)
+    )
+      privateStatics.set(`#${each.name}`, undefined)
   let shipped = text
-  for (const { node: each } of privateStatics.size > 0 ? sitesOf(node) : [])
-    if (each.type === 'PrivateIdentifier' && privateStatics.has(`#${each.name}`))
+  for (const { node: each } of sites)
+    if (each.type === 'PrivateIdentifier' && privateStatics.get(`#${each.name}`) !== undefined)
       shipped = shipped.slice(0, each.start) + FORMER_HASH + shipped.slice(each.start + 1)
   let privateInstances = false
   node.body.body = members.filter(member => {

@@ -2,7 +2,7 @@ import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { CACHED_UPDATES, GATES } from '../log/gates.ts'
+import { CACHED_UPDATES, GATES, PROGRAM_STATE } from '../log/gates.ts'
 import { MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
@@ -17,6 +17,7 @@ export function meshVersionFor(plan: Plan): number {
  */
 export class VersionGate {
   readonly #access: Pick<MeshAccess, 'callLeader'>
+  readonly #warned = new Set<string>()
   #version = 1
   /** Jobs that start together share one request. */
   #asking: Promise<VersionStatus> | undefined
@@ -31,6 +32,17 @@ export class VersionGate {
     const { actionId, ...former } = plan
     if (actionId === undefined || this.#version >= since) return plan
     return (await this.#ask(options)).version >= since ? plan : former
+  }
+
+  /** Warns once of each thing that a plan's tasks may lack on the older peers, if there are any. */
+  async warnOfOlderPeers({ modules }: Plan, options: AbortOptions): Promise<void> {
+    for (const warning of modules?.upgradeWarnings ?? []) {
+      if (this.#warned.has(warning)) continue
+      if (this.#version < PROGRAM_STATE.since) await this.#ask(options)
+      if (this.#version >= PROGRAM_STATE.since) return
+      if (!this.#warned.has(warning)) process.emitWarning(warning, 'ShoalWarning')
+      this.#warned.add(warning)
+    }
   }
 
   /** @throws TOO_OLD */

@@ -39,8 +39,11 @@ const WITHOUT_COLUMNS: Gate = {
     ),
 }
 
+/** A peer of 0.8.0 ignores the program's fields of a module's constant, and the copies of files with absolute paths. */
+export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => modules?.needsFields === true }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES, UDF_NUMBERS, WITHOUT_COLUMNS]
+export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES, UDF_NUMBERS, WITHOUT_COLUMNS, PROGRAM_STATE]

@@ -248,7 +248,13 @@ function programModules(
         ref.changedVariable = name
     }
   }
-  return { files: [...new Set(groups.flatMap(({ files }) => files))].sort(), bytes: encodeModules(workers) }
+  const upgradeWarnings = groups.flatMap(group => group.upgradeWarnings)
+  return {
+    files: [...new Set(groups.flatMap(({ files }) => files))].sort(),
+    bytes: encodeModules(workers),
+    ...(upgradeWarnings.length > 0 && { upgradeWarnings }),
+    ...(groups.some(({ needsFields }) => needsFields) && { needsFields: true }),
+  }
 }
 
 function sharedBy(

@@ -160,3 +160,12 @@ describe('a constant that workers make themselves', () => {
     ])
   })
 })
+
+test('a static #private field from the environment needs its variable in envVars', async () => {
+  using project = new OwnProject()
+  const main = `process.env.API_KEY = 'of the program'
+    class Api { static #key = process.env.API_KEY; static key() { return Api.#key } }
+    await using mesh = await open(), named = await open({ envVars: { API_KEY: 'named' } })
+    for (const each of [mesh, named]) await show(each, () => Api.key())`
+  expect(await runEntry(project, cluster(), main)).toEqual([refused('process.env.API_KEY'), 'named'])
+})

@@ -1,3 +1,4 @@
+import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { createLocal, type LocalOptions } from '../../../src/index.ts'
@@ -50,17 +51,56 @@ test.each<[keyof typeof HEADS, string]>([
   expect(await filesOf(format, text)).toEqual({ sent: [expect.stringMatching(/stop\.txt$/)], warnings: [] })
 })
 
-test.each(['.env', 'prod.key', 'credentials.json', '.shoal/peers/state', 'folder'])(
-  '%s is not sent unasked',
-  async name => {
-    project.write(name === 'folder' ? 'folder/file' : name, '')
-    const text = `const f = () => existsSync(path.join(__dirname, '${name}'))`
-    const warnings = [expect.stringMatching(/does not travel with the function.*runtimeEnv\.files/)]
-    expect(await filesOf('cjs', text)).toEqual({ sent: [], warnings })
-    const runtimeEnv = { files: [join(project.directory, name)] }
-    expect((await filesOf('cjs', text, { runtimeEnv })).warnings).toEqual([])
-  },
-)
+test.each([
+  '.env',
+  'prod.key',
+  'credentials.json',
+  '.shoal/peers/state',
+  'folder',
+  'serviceAccountKey.json',
+  'token.json',
+  'key.json',
+  'api_key.txt',
+  '.kube/config',
+  '.docker/config.json',
+  'secrets/db.txt',
+  'of-owner.txt',
+])('%s is not sent unasked', async name => {
+  chmodSync(
+    project.write(name === 'folder' ? 'folder/file' : name, ''),
+    name === 'of-owner.txt' ? 0o600 : 0o644,
+  )
+  const text = `const f = () => existsSync(path.join(__dirname, '${name}'))`
+  const warnings = [expect.stringMatching(/does not travel with the function.*runtimeEnv\.files/)]
+  expect(await filesOf('cjs', text)).toEqual({ sent: [], warnings })
+  const runtimeEnv = { files: [join(project.directory, name)] }
+  expect((await filesOf('cjs', text, { runtimeEnv })).warnings).toEqual([])
+})
+
+test('only files of the project are sent unasked, whatever the folders above it are called', async () => {
+  project.write('.secrets/app/package.json', '{}')
+  for (const name of ['app/keywords.txt', 'app/tokenizer.json', 'outside.txt'])
+    project.write(`.secrets/${name}`, '')
+  const names = `['../keywords.txt', '../tokenizer.json', '../../outside.txt']`
+  const paths = names.replaceAll(/'.*?'/g, 'existsSync(path.join(__dirname, $&))')
+  const { f } = await project.program<{ f: () => unknown }>(
+    '.secrets/app/src/main.cjs',
+    `${HEADS.cjs}exports.f = () => ${paths}`,
+  )
+  await using mesh = createLocal({ onWarning() {} })
+  expect(await mesh.range(1).map(f).explain()).toMatch(
+    /shipped files: \S*keywords\.txt, \S*tokenizer\.json$/m,
+  )
+})
+
+test('a function does not bring a secret that a pattern of runtimeEnv.files leaves out', async () => {
+  project.write('config/.env', '')
+  const runtimeEnv = { files: [join(project.directory, 'config')] }
+  const { sent } = await filesOf('cjs', `const f = () => existsSync(path.join(__dirname, 'config/.env'))`, {
+    runtimeEnv,
+  })
+  expect(sent.filter(path => path.endsWith('.env'))).toEqual([])
+})
 
 test.each([
   `const f = () => [path.basename(__filename), { source: __filename }, __dirname.length]`,

@@ -84,6 +84,7 @@ export class DetachedClient implements Detacher {
   /** Stores the plan before submitting the job, so that any leader that finds the job in the log can read its plan. */
   async detach<R>(plan: Plan, terms: DetachedTerms, options: SubmitOptions): Promise<DetachedJob<R>> {
     const { signal, name, callSite, subject } = options
+    await withFailover(() => this.#gate.warnOfOlderPeers(plan, { signal }), { signal, triesMax })
     await withFailover(() => this.#gate.admit(meshVersionFor(plan), { signal }), { signal, triesMax })
     const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`

@@ -178,6 +178,7 @@ export class JobClient implements JobRunner {
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
     using offered = this.#shared.rows.offer(plan, isOneMachine)
     const profiling = this.#isProfiled && { profiledSession: this.session }
+    await this.#gate.warnOfOlderPeers(plan, options)
     const supported = await this.#gate.supported(offered.plan, options)
     const bytes = encodePlan({ ...supported, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!

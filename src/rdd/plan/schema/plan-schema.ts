@@ -372,7 +372,16 @@ export const plan = z.object({
   /** Packages that the closures import. Executors check them before the first task. Absent if there are none. */
   packages: packageNeeds.exactOptional(),
   /** The program's own modules that workers run first. `files`: absolute paths of the data files to put in the bundle. */
-  modules: z.object({ files: z.array(text), bytes }).exactOptional(),
+  modules: z
+    .object({
+      files: z.array(text),
+      bytes,
+      /** What tasks may lack on a peer of 0.8.0. The requester warns of it while the mesh has one. */
+      upgradeWarnings: z.array(text).exactOptional(),
+      /** Such a peer would compute with the old fields of an instance that the program has changed. */
+      needsFields: z.literal(true).exactOptional(),
+    })
+    .exactOptional(),
   /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
   runtimeEnv: runtimeEnv.exactOptional(),
   /** The requester's session, if it wants CPU profiles of the tasks. */

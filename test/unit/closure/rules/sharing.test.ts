@@ -221,6 +221,29 @@ test('static #private fields have the values of the program', async () => {
   ).toEqual([12.5, 22.5, 32.5])
 })
 
+test('a static #private field that `in` tests starts again with a warning, and the others are sent', async () => {
+  class Brand {
+    static #mark = 1
+    static #rate = 1
+    static set(rate) {
+      Brand.#rate = rate
+    }
+    static of(value) {
+      return #mark in value ? Brand.#mark * Brand.#rate : 0
+    }
+  }
+  Brand.set(5)
+  const warnings: string[] = []
+  await using own = createLocal({ onWarning: text => warnings.push(text) })
+  expect(
+    await own
+      .range(1)
+      .map(() => [Brand.of(Brand), Brand.of({})])
+      .first(),
+  ).toEqual([5, 0])
+  expect(warnings).toEqual([expect.stringContaining('Brand.#mark cannot be copied')])
+})
+
 test('an accessor with a setter stays an accessor', async () => {
   const rounded = value => Math.round(value)
   let stored = 0
