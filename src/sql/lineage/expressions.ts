@@ -159,7 +159,7 @@ export class ExpressionResolver {
     if (operation === undefined || list === undefined || lambda?.class !== 'LAMBDA') {
       const result = this.#call(call, name, operands, scope)
       // The `x` of `x.round()` is no node of the tree.
-      if (operands.length > call.children.length) this.uses.addRead([this.values.get(list!)!])
+      if (operands.length > argumentsOf(call).length) this.uses.addRead([this.values.get(list!)!])
       return result
     }
 

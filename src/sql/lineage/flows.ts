@@ -1,4 +1,5 @@
 import { isScalar, type DataType } from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { fieldStep } from '../duckdb/file-values.ts'
 import type { Expression } from '../parser/tree.ts'
 
@@ -71,6 +72,20 @@ function inTurn(first: Derivation, second: Derivation): Derivation {
 /** The flows that the value itself may come from. */
 export function candidatesOf(value: ValueLineage): ValueLineage {
   return value.filter(({ how, type }) => how !== 'computed' && how !== 'printed' && type?.kind !== 'null')
+}
+
+/** Whether all that a value may be are scalars of columns, unchanged and of the same type. */
+export function isOfOneType(value: ValueLineage): boolean {
+  const flows = candidatesOf(value)
+  return flows.every(
+    ({ source, how, to, type }) =>
+      source.kind === 'column' &&
+      how === 'passed' &&
+      to.length === 0 &&
+      type !== undefined &&
+      isScalar(type) &&
+      isSameType(type, flows[0]!.type),
+  )
 }
 
 /** A list, map or struct that has the value at this step. */

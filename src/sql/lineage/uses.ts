@@ -1,9 +1,8 @@
-import { isScalar } from '../../rows/types/data-type.ts'
-import { isSameType } from '../../rows/types/duckdb-types.ts'
 import type { Expression } from '../parser/tree.ts'
 import {
   anyOf,
   candidatesOf,
+  isOfOneType,
   startsWith,
   type Flow,
   type Path,
@@ -107,20 +106,6 @@ export class Uses {
     if (areSeveral(values)) for (const { source } of columnFlows(group)) addTo(this.#groups, source, group)
     return group
   }
-}
-
-/** Whether all that a value may be are scalars of columns, unchanged and of the same type. */
-export function isOfOneType(value: ValueLineage): boolean {
-  const flows = candidatesOf(value)
-  return flows.every(
-    ({ source, how, to, type }) =>
-      source.kind === 'column' &&
-      how === 'passed' &&
-      to.length === 0 &&
-      type !== undefined &&
-      isScalar(type) &&
-      isSameType(type, flows[0]!.type),
-  )
 }
 
 /** A union with a text column is text. */

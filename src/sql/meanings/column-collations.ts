@@ -1,7 +1,7 @@
-import { z } from 'zod'
 import { sqlRefused } from '../duckdb/sql-errors.ts'
-import { identifier, literal } from '../duckdb/sql-text.ts'
+import { identifier } from '../duckdb/sql-text.ts'
 import type { Binder } from '../parser/binder.ts'
+import { boundCollations } from '../parser/bound-collations.ts'
 import { derivedTable } from '../parser/nodes.ts'
 import { nameOf, outerTables } from '../parser/table-names.ts'
 import { expressionsIn, replaceNode, tablesIn, type Query } from '../parser/tree.ts'
@@ -10,8 +10,6 @@ import type { TableColumn } from '../sources/table-source.ts'
 
 /** Shuffled and stored rows have no collations. So the columns of a result remember theirs, and its readers apply them again. */
 
-const boundTypes = z.array(z.object({ type_info: z.object({ collation: z.string().optional() }).nullish() }))
-
 /** The columns of a query, with the collations that DuckDB derives for them. */
 export async function withCollations(
   columns: TableColumn[],
@@ -19,13 +17,9 @@ export async function withCollations(
   binder: Binder,
 ): Promise<TableColumn[]> {
   if (!expressionsIn(tree).some(each => each.class === 'COLLATE')) return columns
-  const plan = `json_serialize_plan(${literal(`FROM (${await binder.print(tree)})`)}, optimize := false)`
-  const [row] = await binder.database.rows<[string]>(
-    `SELECT to_json(json_extract(${plan}, '$.plans[0].expressions[*].return_type'))::VARCHAR`,
-  )
-  const types = boundTypes.parse(JSON.parse(row![0]))
+  const collations = await boundCollations(tree, binder)
   return columns.map((column, at) => {
-    const collation = types[at]?.type_info?.collation
+    const collation = collations[at]
     return collation ? { ...column, collation } : column
   })
 }

@@ -1,7 +1,6 @@
 import { isInstant, TIMESTAMPTZ, type DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { candidatesOf, partTypes, type Flow } from '../lineage/flows.ts'
-import { isOfOneType } from '../lineage/uses.ts'
+import { candidatesOf, isOfOneType, partTypes, type Flow } from '../lineage/flows.ts'
 import type { Binder } from '../parser/binder.ts'
 import { withColumns } from '../parser/nodes.ts'
 import { replaceNode, type Query } from '../parser/tree.ts'
