@@ -1,6 +1,6 @@
 import type { AnyNode } from 'acorn'
 import { functionSyntax } from './function-syntax.ts'
-import { isNullish } from './simple-syntax.ts'
+import { isNullish, memberName } from './simple-syntax.ts'
 import { sitesOf, type Site } from './sites.ts'
 
 /** How a function treats its second parameter. An `optional` one is tested, as in `scale ?? 1`, while the first is not. */
@@ -17,8 +17,17 @@ export function secondParameterOf(text: string): 'unused' | 'optional' | 'needed
   }
   const uses = usesOf(second)
   if (uses.length === 0) return 'unused'
-  if (!uses.some(isTested)) return 'needed'
+  if (!uses.some(isTested)) return uses.every(use => mayBeOption(use, usesOf(first))) ? 'unclear' : 'needed'
   return usesOf(first).some(isTested) ? 'unclear' : 'optional'
+}
+
+/** Whether a call takes it beside the row, as in `parseInt(text, radix)` or `n.toFixed(digits)`. */
+function mayBeOption({ node, parent }: Site, rowUses: readonly Site[]): boolean {
+  const call = parent?.node
+  if (call?.type !== 'CallExpression' && call?.type !== 'NewExpression') return false
+  const place = call.arguments.findIndex(each => each === node)
+  if (place < 0 || /^(localeCompare|compare|compareTo)$/.test(memberName(call.callee))) return false
+  return place > 0 || rowUses.some(use => call.start <= use.node.start && use.node.end <= call.end)
 }
 
 function isTested({ node, parent }: Site): boolean {

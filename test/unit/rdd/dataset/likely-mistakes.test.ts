@@ -28,6 +28,18 @@ test('a comparator in place of a key function is refused', async () => {
     )
 })
 
+test('a key function may pass an optional parameter on', async () => {
+  await using mesh = createLocal({ onWarning() {} })
+  const texts = mesh.parallelize(['10', '9'])
+  expect(await texts.sortBy((text, radix?: number) => parseInt(text, radix)).collect()).toEqual(['9', '10'])
+  expect(await texts.max((text, digits?: number) => +Number(text).toFixed(digits))).toBe('10')
+  for (const comparator of [
+    (a: string, b?: string) => a.localeCompare(b!),
+    (a: string, b?: string) => Number(a) - Number(b),
+  ])
+    expect(() => texts.sortBy(comparator)).toThrow('not a comparator')
+})
+
 test('key functions and reducers get no warning', async () => {
   const warnings = await warningsOf(async mesh => {
     const texts = mesh.parallelize(['10', '9'])
