@@ -135,10 +135,17 @@ function mayBeOfTwoCalls(uses: readonly Declared[]): boolean {
   const returned = uses.filter(({ isReturned }) => isReturned).map(({ use }) => use)
   const [first] = returned
   if (first === undefined || !hasSeveralFunctions(returned)) return false
+  if (isOfOnlyCall(uses[0]!)) return false
   if (first.holder !== undefined && returned.every(({ holder }) => holder === first.holder)) return false
   // Scopes with equal values are one if a value is a function that the call has made.
   const { variables = {} } = first.scopes[0] ?? {}
   return !Object.keys(variables).some(name => uses.some(({ use }) => use.fn === valueIn(variables, name)))
+}
+
+/** Other scripts can call the functions of a REPL's cell, so only a file shows all calls. */
+function isOfOnlyCall({ use: { location, scopes }, scope }: Declared): boolean {
+  if (!location?.url.startsWith('file:') || scopes.some(({ type }) => type === 'With Block')) return false
+  return ScriptSyntax.of(location.scriptId)?.runsOnce(scope) === true
 }
 
 /** Whether two of the functions must come from different activations of the scope. */

@@ -2,7 +2,7 @@ import type { AnyNode, CallExpression, Identifier, Literal, Program } from 'acor
 import { setBounded } from '../../base/maps.ts'
 import { scopesOf, type Scopes, type Variable } from './scopes.ts'
 import { childrenOf, parseProgram } from './simple-syntax.ts'
-import { sitesOf } from './sites.ts'
+import { sitesOf, type Site } from './sites.ts'
 import { inspector, type InspectedLocation } from '../function-inspector.ts'
 
 /** Where a free variable of a function is declared. */
@@ -93,6 +93,25 @@ export class ScriptSyntax {
     }
   }
 
+  /** Whether a scope of a module runs at most once: each function around it has a single call, outside loops. */
+  runsOnce(scope: AnyNode): boolean {
+    const sites = new Map(sitesOf(this.#program).map(site => [site.node, site]))
+    const variables = this.#scopes.scopes.flatMap(({ set }) => [...set.values()])
+    let site = sites.get(scope)
+    for (; site !== undefined; site = site.parent) {
+      if (!REPEATING.test(site.node.type)) continue
+      const name = privateNameOf(site)
+      const variable = variables.find(({ defs }) => defs.some(each => each.name === name))
+      const [use, other] = variable?.references.filter(({ init }) => init !== true) ?? []
+      site = use && other === undefined ? sites.get(use.identifier) : undefined
+      const call = site?.parent?.node
+      if (site === undefined || call?.type !== 'CallExpression' || call.callee !== site.node) return false
+      // Ends the search in a function that calls itself.
+      sites.delete(site.node)
+    }
+    return true
+  }
+
   /** Where a variable of the module comes from; undefined when it is the module's own. */
   importOf(local: string): { specifier: string; exported: string } | undefined {
     for (const statement of this.#program.body) {
@@ -129,6 +148,13 @@ export class ScriptSyntax {
 
 function nameOf(name: Identifier | Literal): string {
   return name.type === 'Identifier' ? name.name : String(name.value)
+}
+
+/** The only name of a function, unless its declaration exports it. */
+function privateNameOf({ node, parent }: Site): AnyNode | null | undefined {
+  if (node.type === 'FunctionDeclaration') return parent?.node.type.startsWith('Export') ? undefined : node.id
+  if (!('params' in node) || node.id || parent?.node.type !== 'VariableDeclarator') return undefined
+  return parent.parent?.parent?.node.type.startsWith('Export') ? undefined : parent.node.id
 }
 
 /** Whether a function returns this one, by name or inline, alone or in an object or array. */

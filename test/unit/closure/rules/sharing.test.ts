@@ -1,5 +1,7 @@
 // oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
+import { createRequire } from 'node:module'
 import { describe, expect, test } from 'vitest'
+import type * as Factories from './counter-factories.ts'
 import * as counter from './counter-module.ts'
 import { count as imported, increment } from './counter-module.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
@@ -188,6 +190,19 @@ describe('distinct variables with the same name and value stay separate', () => 
     let n = 0
     const [next, peek] = [() => ++n, () => n]
     expect(await three().map(next).map(peek).collect()).toEqual([1, 2, 3])
+  })
+
+  test('and the functions of a factory that its module can call only once share its variable', async () => {
+    // The test runner would wrap the module in a function.
+    const counters: typeof Factories = createRequire(import.meta.url)('./counter-factories.ts')
+    const run = ({ inc, get }) =>
+      three()
+        .map(() => inc() + get())
+        .collect()
+    expect(await run(counters.once)).toEqual([2, 4, 6])
+    expect(await run(counters.onceInMain)).toEqual([2, 4, 6])
+    for (const each of [counters.twice, counters.inLoop, counters.fromExported, counters.throughHelper])
+      await expect(Promise.try(run, each)).rejects.toThrow(/not certain/)
   })
 
   test('and an ambiguous case is rejected with the name of the variable', () => {
