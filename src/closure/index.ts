@@ -28,7 +28,8 @@ export { distinctDependencies, packageMissing, Packages, usePackagesOf } from '.
 export type { PackageDependency } from './package-dependency.ts'
 export {
   capturesObjects,
-  completesAfterYield,
+  declaredIn,
+  lateChangeOf,
   mayReuseObjects,
   registeredClassesOf,
 } from './syntax/closure-traits.ts'

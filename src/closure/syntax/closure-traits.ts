@@ -2,7 +2,7 @@ import type { AnyNode } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode, Node } from '../closure-graph.ts'
-import { changedAfterYield } from './late-changes.ts'
+import { changedAfterYield, type LateChange } from './late-changes.ts'
 import { reusesObjects } from './object-reuse.ts'
 import { parseProgram } from './simple-syntax.ts'
 import { sitesOf } from './sites.ts'
@@ -12,7 +12,7 @@ import { sitesOf } from './sites.ts'
 /** How a closure treats the objects that it hands on. */
 interface ObjectUse {
   mayReuse: boolean
-  completesLate: boolean
+  lateChange: LateChange | undefined
   classes: string[]
 }
 
@@ -24,9 +24,9 @@ export function mayReuseObjects(closure: Uint8Array): boolean {
   return objectUseOf(closure).mayReuse
 }
 
-/** Whether it yields an object only once, and changes it afterwards. */
-export function completesAfterYield(closure: Uint8Array): boolean {
-  return objectUseOf(closure).completesLate
+/** How it changes an object after the only `yield` of that object, if it does. */
+export function lateChangeOf(closure: Uint8Array): LateChange | undefined {
+  return objectUseOf(closure).lateChange
 }
 
 /** The ids of the registered classes that it uses, whose code is not part of it. */
@@ -34,18 +34,22 @@ export function registeredClassesOf(closure: Uint8Array): readonly string[] {
   return objectUseOf(closure).classes
 }
 
+/** Like `registeredClassesOf`, for a decoded closure. */
+export function declaredIn(nodes: readonly Node[]): string[] {
+  return nodes.flatMap(node => (node.kind === 'declared' ? node.id : []))
+}
+
 function objectUseOf(closure: Uint8Array): ObjectUse {
   return objectUses.getOrInsertComputed(closure, () => {
     const nodes = nodesOf(closure)
-    const classes = nodes.flatMap(node => (node.kind === 'declared' ? node.id : []))
+    const classes = declaredIn(nodes)
     const program = programOf(nodes)
     const mayReuse =
       program === undefined ||
       reusesObjects(program) ||
       // A method may change an instance after its `yield`.
       (classes.length > 0 && sitesOf(program).some(({ node }) => node.type === 'YieldExpression'))
-    const completesLate = program !== undefined && mayReuse && changedAfterYield(program) !== undefined
-    return { mayReuse, completesLate, classes }
+    return { mayReuse, lateChange: program && mayReuse ? changedAfterYield(program) : undefined, classes }
   })
 }
 

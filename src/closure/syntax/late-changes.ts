@@ -1,4 +1,5 @@
 import type { AnyNode } from 'acorn'
+import { INSERTING_LOOKUPS } from './mutations.ts'
 import { memberName } from './simple-syntax.ts'
 import { changedBy, loopsAround, pathOf, sitesOf, type Site } from './sites.ts'
 
@@ -22,6 +23,13 @@ interface Yield {
   variable: string
 }
 
+export interface LateChange {
+  variable: string
+  /** The generator only adds to what it has yielded. Any other change may wipe or reuse a row that was complete. */
+  onlyAdds: boolean
+}
+
+const ADDING_METHODS = new Set(['push', 'unshift', 'add', ...INSERTING_LOOKUPS])
 const REMOVING_METHODS = new Set(['pop', 'shift', 'splice', 'delete', 'clear', 'length'])
 /** Nodes that always evaluate their parts. */
 const UNCONDITIONAL = new Set([
@@ -34,26 +42,40 @@ const UNCONDITIONAL = new Set([
   'Property',
 ])
 
-/** @param program Its first function is the operator's. @returns the variable of such an object, if there is one */
-export function changedAfterYield(program: AnyNode): string | undefined {
+/** @param program Its first function is the operator's. */
+export function changedAfterYield(program: AnyNode): LateChange | undefined {
   const all = sitesOf(program)
   for (const [owner, sites] of Map.groupBy(all, site => site.owner)) {
     const yields = sites.flatMap(yieldsAt)
     if (yields.length === 0 || !feedsOperator(owner, all)) continue
     const bindings = sites.flatMap(site => bindingAt(site) ?? [])
     const variables = new Set(yields.map(({ variable }) => variable))
-    const found = variables.values().find(variable => isCompletedLate(variable, sites, yields, bindings))
-    if (found !== undefined) return found
+    const changes = Array.from(variables, variable => changesOf(variable, sites, yields, bindings))
+    const found = changes.find(
+      ({ isYieldedOnce, late }) =>
+        isYieldedOnce && late.some(({ node }) => !REMOVING_METHODS.has(memberName(node))),
+    )
+    if (found === undefined) continue
+    const onlyAdds = changes.every(({ isYieldedOnce, late }) =>
+      isYieldedOnce ? late.every(isAddition) : late.length === 0,
+    )
+    return { variable: found.variable, onlyAdds }
   }
   return undefined
 }
 
-function isCompletedLate(
+function isAddition({ node, parent }: Site): boolean {
+  const around = parent!.node
+  return 'operator' in around ? ['+=', '++'].includes(around.operator) : ADDING_METHODS.has(memberName(node))
+}
+
+/** `late` has the changes that may follow a `yield` of the variable's object. */
+function changesOf(
   variable: string,
   sites: readonly Site[],
   yields: readonly Yield[],
   bindings: readonly Binding[],
-): boolean {
+): { variable: string; isYieldedOnce: boolean; late: Site[] } {
   const ownYields = yields.filter(each => each.variable === variable).map(({ site }) => site)
   const isUnyieldedAt = (site: Site, binding: Binding): boolean =>
     precedes(binding.site, site) &&
@@ -64,16 +86,21 @@ function isCompletedLate(
   )
   const isFirstYield = (site: Site): boolean =>
     renewals.some(each => isUnyieldedAt(site, each) && loopsAround(each.site)[0] === loopsAround(site)[0])
-  if (!ownYields.every(isFirstYield)) return false
+  if (!ownYields.every(isFirstYield))
+    return {
+      variable,
+      isYieldedOnce: false,
+      late: sites.filter(each => pathOf(changedBy(each))?.[0] === variable),
+    }
 
   const aliases = bindings.filter(
     ({ path, value }) =>
       pathOf(value?.type === 'AssignmentExpression' ? value.left : value)?.join('.') === variable &&
       !yields.some(each => each.variable === path[0]),
   )
-  return sites.some(change => {
+  const late = sites.filter(change => {
     const changed = pathOf(changedBy(change))
-    if (changed === undefined || REMOVING_METHODS.has(memberName(change.node))) return false
+    if (changed === undefined) return false
     const holders = [...renewals, ...aliases].filter(({ path }) =>
       path.every((step, at) => step === changed[at]),
     )
@@ -83,6 +110,7 @@ function isCompletedLate(
     )
     return mayFollowYield && holders.length > 0 && !holders.some(each => isUnyieldedAt(change, each))
   })
+  return { variable, isYieldedOnce: true, late }
 }
 
 /** Whether its objects go to the operator one by one. A helper's caller may collect them first, as in `[...groups(rows)]`. */

@@ -192,7 +192,8 @@ export class BranchRunner {
   #stepsInto(branch: Branch, { name, lastStep, holds }: Destination<unknown>): ResolvedStep[] {
     const steps = resolveSteps(branch, { task: this.#task, functions: this.#functions, isAhead: false })
     if (lastStep !== undefined) steps.push(lastStep())
-    if (holds !== undefined && this.#mayReuse(branch)) steps.push(copyingStep(holds, name))
+    if (holds !== undefined && this.#mayReuse(branch))
+      steps.push(copyingStep(this.#task, branch, holds, name))
     return steps
   }
 

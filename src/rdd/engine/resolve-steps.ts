@@ -28,7 +28,7 @@ export function resolveSteps(branch: Branch, context: StepContext): ResolvedStep
     if (!holdsRows(each.step)) return [step]
     const { task } = context
     const before = { ...branch, steps: branch.steps.slice(0, index) }
-    return mayReuseRows(task.plan, before) ? [copyingStep('rows', each.operator), step] : [step]
+    return mayReuseRows(task.plan, before) ? [copyingStep(task, before, 'rows', each.operator), step] : [step]
   })
 }
 

@@ -1,10 +1,12 @@
 import { types } from 'node:util'
-import { completesAfterYield, mayReuseObjects, registeredClassesOf } from '../../closure/index.ts'
+import { lateChangeOf, mayReuseObjects, registeredClassesOf } from '../../closure/index.ts'
 import { copyRow } from '../../rows/index.ts'
+import { closureRefs } from '../plan/plan-graph.ts'
 import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
 import { isAsyncIterable } from '../task/blocks/iterables.ts'
 import { closuresInTask, type Branch } from './branch.ts'
 import type { FusedStep, UserFunction } from './loop-spec.ts'
+import type { TaskContext } from './task-context.ts'
 
 /**
  * The engine encodes rows in batches, so it holds each for a while. If a function may *reuse* its object for the next
@@ -36,13 +38,30 @@ function writesObjectFile(fn: FunctionRef): boolean {
 }
 
 /** Copies the elements at the end of a branch. */
-export function copyingStep(held: Held, operator: string): FusedStep {
+export function copyingStep(task: TaskContext, branch: Branch, held: Held, operator: string): FusedStep {
+  if (held === 'rows') warnOfLateChanges(task, branch)
   return { op: 'map', fn: held === 'rows' ? copyRow : copyKey, operator }
 }
 
-/** Makes a generator that completes its rows after their `yield` run to its end before it passes any on. */
+/** Such a change may complete a row or wipe it, and the source does not show which. */
+function warnOfLateChanges(task: TaskContext, branch: Branch): void {
+  // A step over a whole partition, such as glom(), may hold the rows of earlier steps until they are complete.
+  const last = branch.steps.findLastIndex(({ step }) => step.op === 'mapPartitions' && !holdsRows(step))
+  const closures = last < 0 ? closuresInTask(task.plan, branch) : closureRefs(branch.steps.slice(last))
+  for (const { id } of closures) {
+    const change = lateChangeOf(task.plan.closures[id] ?? new Uint8Array())
+    if (change === undefined || change.onlyAdds) continue
+    task.warn(
+      `late change of ${change.variable}`,
+      `a generator changes "${change.variable}" after it has yielded it, but a row keeps the value that it had at its yield: ` +
+        `yield it once it is complete, or collect the rows first, as in rows => [...generator(rows)]`,
+    )
+  }
+}
+
+/** Makes a generator that adds to its rows after their `yield` run to its end before it passes any on. */
 export function withCompleteRows(fn: UserFunction, closure: Uint8Array): UserFunction {
-  if (!completesAfterYield(closure)) return fn
+  if (lateChangeOf(closure)?.onlyAdds !== true) return fn
   return (...args) => {
     const rows: unknown = fn(...args)
     if (!types.isGeneratorObject(rows)) return rows

@@ -124,7 +124,7 @@ test.each([
   [undefined, 'for (const k of rows) { if (!m.has(k)) { m.set(k, { k, n: 0 }); yield k } m.get(k).n++ }'],
   [undefined, 'const g = []; for (const x of rows) g.push(x); yield g'],
 ])('the object that is completed after its yield is %s in %s', (variable, body) => {
-  expect(changedAfterYield(parseProgram(`[function* (rows) { ${body} }]`))).toBe(variable)
+  expect(changedAfterYield(parseProgram(`[function* (rows) { ${body} }]`))?.variable).toBe(variable)
 })
 
 test('a group that is filled after its yield is complete', async () => {
@@ -156,6 +156,47 @@ test('a group that is filled after its yield is complete', async () => {
     expect(await groups.collect()).toEqual(whole)
   const lengths = numbers.mapPartitions(runs).map(run => run.length)
   expect(await lengths.collect()).toEqual([2, 1])
+})
+
+test('a row that is wiped or reused after its yield has the value of that yield', async () => {
+  const warnings: string[] = []
+  await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+  const numbers = mesh.parallelize([1, 2], 1)
+  const filled = numbers.mapPartitions(function* (rows) {
+    for (const x of rows) {
+      const bytes = new Uint8Array([x])
+      yield bytes
+      bytes.fill(0)
+    }
+  })
+  const assigned = numbers.mapPartitions(function* (rows) {
+    for (const x of rows) {
+      const row = [x]
+      yield row
+      row[0] = 0
+    }
+  })
+  const emptied = numbers.mapPartitions(function* (rows) {
+    for (const x of rows) {
+      const row = [x]
+      yield row
+      row.push(0)
+      row.length = 0
+    }
+  })
+  const reused = numbers.mapPartitions(function* (rows) {
+    const last = [0]
+    for (const x of rows) {
+      const group: number[] = []
+      last[0] = x
+      yield { last, group }
+      group.push(x)
+    }
+  })
+  for (const rows of [filled.map(bytes => [...bytes]), assigned, emptied, reused.map(row => row.last)])
+    expect(await rows.collect()).toEqual([[1], [2]])
+  // An assignment may also have been meant to complete the row.
+  expect(warnings).toContainEqual(expect.stringContaining('changes "row" after it has yielded it'))
 })
 
 test('with retries, a reused object has the value of each yield', async () => {
