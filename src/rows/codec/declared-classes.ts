@@ -6,6 +6,7 @@ const ids = new WeakMap<object, string>()
 const prototypes = new Map<string, object>()
 /** The ids of the current program's classes, by the name that an id begins with. */
 let idsByName = new Map<string, string[]>()
+const watchers = new Set<Set<string>>()
 
 /** Registers a class. Instances of an earlier class with this id can still be encoded, but decode as the new one. */
 export function declareClass(id: string, type: Function): void {
@@ -56,4 +57,15 @@ export function classOf(value: object): string | undefined {
   if (prototypes.size === 0) return undefined
   const prototype = Object.getPrototypeOf(value) as object | null
   return prototype === null ? undefined : ids.get(prototype)
+}
+
+/** Collects the ids of the classes whose instances this thread encodes, until it is disposed. */
+export function watchEncoded(): Disposable & { ids: ReadonlySet<string> } {
+  const encoded = new Set<string>()
+  watchers.add(encoded)
+  return { ids: encoded, [Symbol.dispose]: () => watchers.delete(encoded) }
+}
+
+export function noteEncoded(id: string): void {
+  for (const encoded of watchers) encoded.add(id)
 }

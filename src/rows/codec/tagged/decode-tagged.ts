@@ -3,7 +3,7 @@ import { decodeTemporal } from '../../../base/temporal.ts'
 import type { BatchReader } from '../batch-reader.ts'
 import { malformed } from '../batch-format.ts'
 import { rowPrototype } from '../declared-classes.ts'
-import { ERROR_HAS, ERROR_NAMES, TAG, VIEW_NAMES, type ViewName } from './tagged-format.ts'
+import { ERROR_HAS, ERROR_NAMES, REMAINDER_NAME, TAG, VIEW_NAMES, type ViewName } from './tagged-format.ts'
 
 /** Reads `count` values of mixed types. @throws BAD_MESSAGE for malformed input */
 export function readTagged(reader: BatchReader, count: number): unknown[] {
@@ -93,8 +93,6 @@ class TaggedDecoder {
         return this.#set()
       case TAG.date:
         return this.#date()
-      case TAG.exactDate:
-        return this.#exactDate()
       case TAG.regexp:
         return new RegExp(reader.prefixedText(), reader.prefixedText())
       case TAG.error:
@@ -120,11 +118,11 @@ class TaggedDecoder {
     return dateWithRemainder(ms, 1_000 * Math.min(Math.round(1_000 * Math.abs(time - ms)) || 0, 999))
   }
 
-  #exactDate(): Date {
-    const ms = this.#number()
-    const ns = this.#reader.count()
-    if (ns >= 1e6) throw malformed(`a date with ${ns} nanoseconds after its millisecond`)
-    return dateWithRemainder(ms, ns)
+  #withRemainder(date: Date): Date {
+    const ns = this.#number()
+    if (!Number.isInteger(ns) || ns < 0 || ns >= 1e6)
+      throw malformed(`a date with ${ns} nanoseconds after its millisecond`)
+    return dateWithRemainder(date.getTime(), ns)
   }
 
   #number(): number {
@@ -236,6 +234,8 @@ class TaggedDecoder {
     for (let left = this.#reader.itemCount(); left > 0; left--) {
       const name = this.#reader.prefixedText()
       const enumerable = this.#reader.byte() === 1
+      if (name === REMAINDER_NAME && !enumerable && left === 1 && value instanceof Date)
+        return this.#withRemainder(value)
       if (!Reflect.defineProperty(value, name, { ...ORDINARY, enumerable, value: this.#value() }))
         throw malformed(`an extra property called ${name}`)
     }

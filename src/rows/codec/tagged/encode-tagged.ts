@@ -4,7 +4,7 @@ import { encodeTemporal, isTemporal } from '../../../base/temporal.ts'
 import { EXTENDED_VERSION, TEMPORAL_VERSION, VERSION } from '../batch-format.ts'
 import type { ByteWriter } from '../byte-writer.ts'
 import { CycleWriter, SharingWriter } from './cycle-writer.ts'
-import { classOf } from '../declared-classes.ts'
+import { classOf, noteEncoded } from '../declared-classes.ts'
 import { allExtraNames, extraNames, isBare, isEnumerable } from '../extra-properties.ts'
 import { isRecord } from '../record-value.ts'
 import { isSame, ShapeTable } from './shape-table.ts'
@@ -12,6 +12,7 @@ import {
   ERROR_HAS,
   ERROR_NAMES,
   HOLES_MAX,
+  REMAINDER_NAME,
   SPARSE_SHARE,
   TAG,
   VIEW_NAMES,
@@ -246,7 +247,10 @@ class TaggedEncoder {
     this.#writer.byte(TAG.instance)
     const known = this.#classes.find([id])
     this.#writer.count(known ?? this.#classes.add([id]))
-    if (known === undefined) this.#writer.prefixedText(id)
+    if (known === undefined) {
+      this.#writer.prefixedText(id)
+      noteEncoded(id)
+    }
     this.#record(value)
   }
 
@@ -289,17 +293,22 @@ class TaggedEncoder {
     if (hasCause) this.#value(value.cause)
   }
 
-  /** Microseconds are a fraction, away from zero, which the `new Date` of 0.8.0 drops. It fits from 1691 to 2248. */
+  /**
+   * Microseconds are a fraction, away from zero, which fits from 1691 to 2248. Any other remainder is a non-enumerable
+   * property. 0.8.0 reads both as a `Date` that is cut to milliseconds.
+   */
   #date(ms: number, ns: number): void {
-    if (ns === 0 || (ns % 1_000 === 0 && Math.abs(ms) < 2 ** 43)) {
-      this.#writer.byte(TAG.date)
-      this.#number(ms + (ms < 0 ? -ns : ns) / 1e6)
-      return
-    }
-    this.#needs(TEMPORAL_VERSION)
-    this.#writer.byte(TAG.exactDate)
+    const writer = this.#writer
+    const isFraction = ns === 0 || (ns % 1_000 === 0 && Math.abs(ms) < 2 ** 43)
+    if (!isFraction) writer.byte(TAG.extended)
+    writer.byte(TAG.date)
+    if (isFraction) return this.#number(ms + (ms < 0 ? -ns : ns) / 1e6)
     this.#number(ms)
-    this.#writer.count(ns)
+    this.#needs(EXTENDED_VERSION)
+    writer.count(1)
+    writer.prefixedText(REMAINDER_NAME)
+    writer.byte(0)
+    this.#number(ns)
   }
 
   /** Writes a leaf object: a date, bytes, a regular expression, a boxed primitive or a `Temporal` value. */

@@ -19,7 +19,7 @@
  *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): from version 3
  *     bare    = a record without a prototype, such as the result of Object.groupBy: from version 3
  *     temporal = the text of `encodeTemporal`: from version 4
- *     exactDate = milliseconds, and the remainder in nanoseconds, where the fraction of a `date` cannot hold that: from version 4
+ *     date    = milliseconds; their fraction, or else the extra property `REMAINDER_NAME`, has the digits after them
  *     cyclic  = before a row that holds back-references: one with cycles, or any row of `encodeExactRow`, which is not canonical
  */
 export const TAG = {
@@ -48,8 +48,10 @@ export const TAG = {
   extended: 22,
   bare: 23,
   temporal: 24,
-  exactDate: 25,
 } as const
+
+/** A non-enumerable property of a date with this name holds the nanoseconds after its millisecond. */
+export const REMAINDER_NAME = '#ns'
 
 /** Errors that keep their type, as with structured clone; all others are `Error`. */
 export const ERROR_NAMES = [
