@@ -7,7 +7,15 @@
 
 export { ByteWriter } from './codec/byte-writer.ts'
 export { copyRow } from './codec/copy-row.ts'
-export { classOf, declareClass, declaredPrototype, isDeclared, useClasses } from './codec/declared-classes.ts'
+export {
+  classOf,
+  declareClass,
+  declaredId,
+  declaredPrototype,
+  isDeclared,
+  useClasses,
+  watchEncoded,
+} from './codec/declared-classes.ts'
 export { allExtraNames, LISTED_LENGTH_MAX } from './codec/extra-properties.ts'
 export { estimateBytes } from './codec/estimate-bytes.ts'
 export { rowSelection, type FieldSelection } from './selection.ts'

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { ColumnTypes } from '../../rows/types/declared-types.ts'
-import { takeUndeclared } from '../../rows/index.ts'
+import { declaredPrototype, takeUndeclared, watchEncoded } from '../../rows/index.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
@@ -181,11 +181,18 @@ export class DatasetContext {
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
     const { classes, capture, defaultPartitions } = this.#environment
     const rows = Array.isArray(data) ? data : [...data]
-    const encoded = (): Lineage => sources.parallelize(rows, numSlices ?? defaultPartitions)
+    const encoded = (): Lineage => {
+      using watch = watchEncoded()
+      const source = sources.parallelize(rows, numSlices ?? defaultPartitions)
+      source.marks.classes = watch.ids
+      return source
+    }
     takeUndeclared()
     let lineage = encoded()
     let lost = takeUndeclared()
-    if (classes.addFound(lost, capture)) [lineage, lost] = [encoded(), takeUndeclared()]
+    // A class that was found earlier may have changed.
+    const kept = [...(lineage.marks.classes ?? [])].flatMap(id => declaredPrototype(id)?.constructor ?? [])
+    if (classes.addFound([...lost, ...kept], capture)) [lineage, lost] = [encoded(), takeUndeclared()]
     this.#variables.warnOfUndeclared(lost.map(({ name }) => name))
     return this.#made(lineage, numSlices)
   }
@@ -207,10 +214,10 @@ export class DatasetContext {
     options: AbortOptions = {},
   ): Promise<RDD<T>> {
     const { files, defaultPartitions } = this.#environment
-    return this.#made(
-      await sources.fromAsync(source, numSlices ?? defaultPartitions, files, options),
-      numSlices,
-    )
+    using watch = watchEncoded()
+    const lineage = await sources.fromAsync(source, numSlices ?? defaultPartitions, files, options)
+    lineage.marks.classes = watch.ids
+    return this.#made(lineage, numSlices)
   }
 
   /**
@@ -309,7 +316,9 @@ export class DatasetContext {
    * await mesh.objectFile<Map<string, number>>('/in/maps').first() // → Map(1) { 'a' => 1 }
    */
   objectFile<T = unknown>(path: string | readonly string[], options?: CorruptFileOptions): RDD<T> {
-    return this.#made(sources.objectFile(path, options))
+    const lineage = sources.objectFile(path, options)
+    lineage.marks.classes = this.#environment.classes.saved
+    return this.#made(lineage)
   }
 
   /**

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { invalid } from '../lineage/arguments.ts'
+import { reachedClasses } from '../lineage/assemble-plan.ts'
 import { origin } from '../lineage/builders.ts'
 import { freeze, redirectToCheckpoint } from '../lineage/freeze.ts'
 import { givenPartitioner, type Lineage } from '../lineage/lineage.ts'
@@ -59,6 +60,7 @@ export async function checkpoint(
     ...(await checkpointSource(dataset.environment.files, directory, options)),
     ...(partitioner !== undefined && { partitioner }),
   }
+  lineage.marks.classes = reachedClasses(plan)
   const { marks } = dataset.lineage
   if (marks.snapshot !== undefined)
     await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
@@ -77,6 +79,7 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   const { signal, name = 'localCheckpoint' } = options
   const cached = await cacheAll({ ...plan, labels }, level, dataset.environment.runner, { name, signal })
   const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...cached }
+  lineage.marks.classes = reachedClasses(plan)
   if (marks.snapshot !== undefined)
     await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
   unpersist(dataset)

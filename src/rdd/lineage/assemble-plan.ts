@@ -1,6 +1,7 @@
 import {
   distinctDependencies,
   mergeModules,
+  registeredClassesOf,
   type ClosureLinks,
   type SharedHandle,
 } from '../../closure/index.ts'
@@ -33,6 +34,7 @@ export interface AssemblyOptions {
 interface Origin {
   frozen: readonly FrozenNode[]
   closures: readonly FrozenClosure[]
+  classes: ReadonlySet<string>
   /** Assembles the plan again, and omits nothing. */
   whole(): Plan
 }
@@ -57,7 +59,6 @@ export function assemblePlan(
   { withValues = false, omitsLineage = false }: AssemblyOptions,
   modulesOfClasses: () => GroupModules | undefined,
 ): Plan {
-  const { classes, packages } = registry
   const closures = new PlanClosures()
   const untried = new Map<Snapshot, RddMarks>()
   const ids = new Map<string, number>()
@@ -90,22 +91,44 @@ export function assemblePlan(
     closures.used.size === 0 ? [modulesOfClasses()] : [...closures.used].map(each => each.modules)
   const modules = [...new Set(groups)].filter(group => group !== undefined)
   const users = [...closures.used, ...modules]
-  const needed = distinctDependencies(users.flatMap(each => each.packages).concat(packages))
+  const needed = distinctDependencies(users.flatMap(each => each.packages).concat(registry.packages))
+  const reached = registry.hasFound ? classesBehind(root, action) : new Set<string>()
+  const classes = registry.sentWith([...reached, ...modules.flatMap(group => group.classes)])
   const plan: Plan = {
     // Peers run versions 2 and 3 alike. Only stored plans have 3.
     version: 2,
     nodes,
     closures: closures.distinct.map(({ bytes }) => bytes),
     action: numbered,
-    ...(classes.length > 0 && { classes: [...classes] }),
+    ...(classes.length > 0 && { classes }),
     ...(needed.length > 0 && { packages: needed }),
     ...(modules.length > 0 && { modules: programModules(modules, closures) }),
     ...sharedBy(users, withValues),
   }
   dependsOn(plan, untried)
   const whole = (): Plan => assemblePlan(root, action, registry, { withValues }, modulesOfClasses)
-  origins.set(plan.closures, { frozen, closures: closures.distinct, whole })
+  origins.set(plan.closures, { frozen, closures: closures.distinct, classes: reached, whole })
   return plan
+}
+
+/** The ids of the classes that a plan's sources, functions and broadcasts use. Empty if its context has found none. */
+export function reachedClasses(plan: Plan): ReadonlySet<string> {
+  return origins.get(plan.closures)!.classes
+}
+
+/** Includes omitted lineage, whose shuffles may hold instances. */
+function classesBehind(root: FrozenNode, action: Action): Set<string> {
+  const nodes = ancestors(root, () => false)
+  const closures = closureRefs([action, nodes.map(({ draft }) => draft)]).filter(
+    ref => ref instanceof FrozenClosure,
+  )
+  return new Set([
+    ...nodes.flatMap(({ classes = [] }) => [...classes]),
+    ...closures.flatMap(({ bytes }) => registeredClassesOf(bytes)),
+    ...closures.flatMap(({ handles }) =>
+      handles.flatMap(each => (each instanceof Broadcast ? each.classes : [])),
+    ),
+  ])
 }
 
 /** The same job as a plan that omits lineage, with that lineage. */

@@ -8,7 +8,7 @@ import { checkPartitions } from '../plan/partition-limit.ts'
 import type { Action, CombineSpec, FunctionRef, PartitionerSpec, Plan, Step } from '../plan/plan.ts'
 import { beginQuery } from '../plan/query-trace.ts'
 import { invalid } from './arguments.ts'
-import { assemblePlan, type AssemblyOptions } from './assemble-plan.ts'
+import { assemblePlan, reachedClasses, type AssemblyOptions } from './assemble-plan.ts'
 import {
   callsWhenRead,
   dataFingerprint,
@@ -160,9 +160,12 @@ class Freezer {
   }
 
   #assembled(root: FrozenNode, action: Action): Plan {
-    return assemblePlan(root, action, this.#environment.classes, this.#options, () =>
-      this.#functions.modulesOfClasses(),
-    )
+    const { classes, capture } = this.#environment
+    const plan = assemblePlan(root, action, classes, this.#options, () => this.#functions.modulesOfClasses())
+    const reached = reachedClasses(plan)
+    classes.checkUnchanged(reached.difference(this.#functions.classIds), capture)
+    if (root.label === 'saveAsObjectFile') for (const id of reached) classes.saved.add(id)
+    return plan
   }
 
   #nodeOf(lineage: Lineage): FrozenNode {

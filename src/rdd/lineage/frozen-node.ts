@@ -31,6 +31,8 @@ export interface RddMarks {
   statistics?: (file: number, field: string) => FieldStatistics | undefined
   /** For a query that only scans stored files. */
   scan?: PlainScan
+  /** For a source: the ids of the classes that its rows may have instances of. */
+  classes?: ReadonlySet<string>
 }
 
 export interface Snapshot {
@@ -42,6 +44,8 @@ export interface Snapshot {
 export interface GroupModules extends JobModules {
   /** Greater for a later action. */
   serial: number
+  /** The ids of the classes that the modules and their copied variables may use. */
+  classes: readonly string[]
 }
 
 export interface ClosureModules {
@@ -111,6 +115,8 @@ export interface FrozenNode {
   readonly mayDropRecords: boolean
   /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
   readonly makesCalls: boolean
+  /** See `RddMarks`. */
+  readonly classes: ReadonlySet<string> | undefined
   /** For a stored copy: the fingerprint of its original, which stands for it in those of its descendants. */
   readonly copyOf?: string
   /** The marks of the RDDs that this node computes. */
@@ -154,6 +160,7 @@ export function frozenNode(
     runsUserCode,
     mayDropRecords: 'tolerance' in draft || parents.some(parent => parent.mayDropRecords),
     makesCalls,
+    classes: marks.classes,
     owners: new Set(),
   }
 }

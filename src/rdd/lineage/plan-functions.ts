@@ -28,6 +28,8 @@ type Environment = CaptureEnvironment & { classes: ClassRegistry }
  * once, with links to the objects and variables that it shares with the others, so that workers share them too.
  */
 export class PlanFunctions {
+  /** The ids that classes had when this action captured its functions. */
+  readonly classIds = new Set<string>()
   readonly #environment: Environment
   readonly #group = Symbol('the functions of one action')
   readonly #captured = new Map<UserFunction, { closure: FrozenClosure; trace: TracedClosure['trace'] }>()
@@ -82,6 +84,7 @@ export class PlanFunctions {
   } {
     const { capture, classes } = this.#environment
     const captureWith = (ids: ReadonlyMap<Function, string>): ReturnType<typeof captureJob> => {
+      for (const id of ids.values()) this.classIds.add(id)
       if (ids === classes.ids) return captureJob(functions, capture, classes.packages)
       const fresh = functions.map(({ fn, options }) => ({ fn, options: { ...options, classes: ids } }))
       return captureJob(fresh, { ...capture, classes: ids }, classes.packages)
@@ -97,7 +100,10 @@ export class PlanFunctions {
           `and broadcasts; call mesh.registerClass(${name}) first`,
       )
     for (const warning of [...job.warnings, ...broadcastClassWarnings(job, capture)]) warn(warning)
-    return { closures: job.closures, modules: job.modules && { ...job.modules, serial: ++serials } }
+    return {
+      closures: job.closures,
+      modules: job.modules && { ...job.modules, serial: ++serials, classes: [...this.classIds] },
+    }
   }
 
   /** The closure of a function that was passed to `captureAll`. */

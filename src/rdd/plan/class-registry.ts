@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto'
+import { ShoalError } from '../../base/errors.ts'
 import {
   captureDeclared,
   captureSelfContained,
   classesOf,
   copyOfDeclared,
+  declaredIn,
   sharesObjects,
   encodeClosure,
   checkSerializableClass,
@@ -13,7 +15,7 @@ import {
   type PackageDependency,
   type TracedClosure,
 } from '../../closure/index.ts'
-import { declareClass, useClasses } from '../../rows/index.ts'
+import { declareClass, declaredId, useClasses } from '../../rows/index.ts'
 
 /** A registered class, serialized for plans. */
 export interface DeclaredClass {
@@ -25,13 +27,13 @@ export interface DeclaredClass {
 type ClassIds = ReadonlyMap<Function, string>
 
 const ID_DIGITS = 16
-/** Bounds what found classes add to each plan. Further ones are copied with the functions that use them. */
+/** Bounds the found classes of a context. Further ones are copied with the functions that use them. */
 const FOUND_BYTES_MAX = 256 * 1024
 
 /**
  * The classes of one context whose instances keep their methods when rows are serialized: those that `registerClass()` has
- * declared, and the self-contained ones that were *found* in functions and values. `assemblePlan` puts all of them into
- * every plan, because it may read rows that an earlier job has cached.
+ * declared, and the self-contained ones that were *found* in functions and values. Every plan carries the former. It
+ * carries only those found classes that its lineage reaches, because other users can read the values that they capture.
  */
 export class ClassRegistry {
   readonly classes: DeclaredClass[] = []
@@ -40,8 +42,38 @@ export class ClassRegistry {
   needsModules = false
   /** Closures refer to a registered class by id, so that all functions and rows of a job share one class object. */
   readonly ids = new Map<Function, string>()
+  /** The found classes that this context's object files may have instances of. */
+  readonly saved = new Set<string>()
   readonly #found = new WeakSet<Function>()
+  /** By id, with the ids of the classes that each uses. */
+  readonly #foundById = new Map<string, { type: Function; uses: readonly string[] }>()
   #foundBytes = 0
+
+  get hasFound(): boolean {
+    return this.#foundBytes > 0
+  }
+
+  /** What a plan carries if it reaches the classes with these ids. */
+  sentWith(ids: Iterable<string>): DeclaredClass[] {
+    const sent = new Set([...this.ids.values(), ...ids])
+    for (const id of sent) for (const used of this.#foundById.get(id)?.uses ?? []) sent.add(used)
+    return this.classes.filter(({ id }) => sent.has(id))
+  }
+
+  /**
+   * Workers would give earlier instances the earlier class, whose methods read other values and which fails `instanceof`.
+   * @throws CLOSURE_REFUSED if one of these found classes would get another id now
+   */
+  checkUnchanged(ids: Iterable<string>, options: CaptureOptions): void {
+    for (const id of ids) {
+      const type = this.#foundById.get(id)?.type
+      if (type === undefined || this.#find([type], options, []).ids.get(type) === id) continue
+      const reason =
+        `the class ${type.name}, or a value that it uses, has changed since it was stored with rows or a broadcast ` +
+        'that this job reads; keep what changes in a field, or pass it to the methods as an argument'
+      throw new ShoalError('CLOSURE_REFUSED', { variable: type.name, reason }, reason)
+    }
+  }
 
   /** @throws CLOSURE_REFUSED when instances cannot be rebuilt from their fields, or the class cannot be captured */
   add(type: Function, options: CaptureOptions): void {
@@ -71,15 +103,16 @@ export class ClassRegistry {
     return this.#register(found, tracesOf(second)) ? second : first
   }
 
-  /** Registers the self-contained classes among those of some rows. @returns whether there are any */
+  /** Registers the self-contained classes among those of some rows. @returns whether instances now have other ids */
   addFound(types: readonly Function[], options: CaptureOptions): boolean {
     const { found } = this.#find(types, options, [])
-    return found.length > 0 && this.#register(found, [])
+    const isNew = found.some(({ type, id }) => declaredId(type.prototype) !== id)
+    return found.length > 0 && this.#register(found, []) && isNew
   }
 
   /** The classes that these closures bring themselves, although earlier rows or broadcasts may have the registered ones. */
   foundBefore(closures: readonly TracedClosure[]): Function[] {
-    if (this.#foundBytes === 0) return []
+    if (!this.hasFound) return []
     return closures.flatMap(({ trace, nodes }) =>
       [...trace.ids].flatMap(([value, id]) =>
         typeof value === 'function' && this.#found.has(value) && nodes[id]?.kind !== 'declared' ? value : [],
@@ -110,7 +143,13 @@ export class ClassRegistry {
       // Two calls of a function may have made equal classes.
       if (ids.values().some(each => each === id)) return
       ids.set(type, id)
-      found.push({ type, id, closure: encodeClosure(closure), trace: closure.trace })
+      found.push({
+        type,
+        id,
+        closure: encodeClosure(closure),
+        trace: closure.trace,
+        uses: declaredIn(closure.nodes),
+      })
     }
     types.forEach(visit)
     return { ids, found }
@@ -125,8 +164,9 @@ export class ClassRegistry {
     const bytes = added.reduce((sum, { closure }) => sum + closure.length, this.#foundBytes)
     if (bytes > FOUND_BYTES_MAX) return false
     this.#foundBytes = bytes
-    for (const { type, id, closure } of found) {
+    for (const { type, id, closure, uses } of found) {
       this.#found.add(type)
+      this.#foundById.set(id, { type, uses })
       this.#declare(type, { id, closure })
     }
     return true
@@ -142,6 +182,7 @@ export class ClassRegistry {
 interface Found extends DeclaredClass {
   type: Function
   trace: CaptureTrace
+  uses: string[]
 }
 
 /** Stored rows have ids, which must not change with the folders of packages. */

@@ -43,6 +43,8 @@ export class Broadcast<T> extends SharedHandle {
   readonly id: string
   /** The size of the serialized value. */
   readonly sizeBytes: number
+  /** @internal The ids of the registered classes that the value uses. */
+  readonly classes: readonly string[]
   readonly #owner: BroadcastOwner
   readonly #ref: BroadcastRef
   readonly #isPlain: boolean
@@ -58,12 +60,14 @@ export class Broadcast<T> extends SharedHandle {
     bytes: Uint8Array
     isPlain?: boolean
     functions?: readonly Function[]
+    classes?: readonly string[]
     owner: BroadcastOwner
   }) {
     super()
     const { id, value, bytes, owner } = options
     this.id = id
     this.sizeBytes = bytes.byteLength
+    this.classes = options.classes ?? []
     this.#owner = owner
     this.#isPlain = options.isPlain ?? false
     this.#functions = options.functions ?? []

@@ -3,6 +3,7 @@ import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
   captureTraced,
+  declaredIn,
   encodeClosure,
   isPlainData,
   packagesInBytes,
@@ -40,6 +41,8 @@ export interface EncodedValue {
   /** The value has no code, and reading it never changes it. */
   isPlain: boolean
   traces: CaptureTrace[]
+  /** The ids of the registered classes that it uses. */
+  classes: string[]
 }
 
 /** Like `encodeValue`. */
@@ -58,7 +61,12 @@ export function encodeShared(value: unknown, options: ValueOptions): EncodedValu
   whole[0] = plain === undefined ? GRAPH : PLAIN
   whole.set(bytes, 1)
   if (graph !== undefined) packagesInBytes.set(whole, graph.packages)
-  return { bytes: whole, isPlain: isData && !hasState, traces: graph ? [graph.trace] : [] }
+  return {
+    bytes: whole,
+    isPlain: isData && !hasState,
+    traces: graph ? [graph.trace] : [],
+    classes: declaredIn(graph?.nodes ?? []),
+  }
 }
 
 /** Returns a deep copy that shares no memory with `bytes`. @throws BAD_MESSAGE unless `encodeValue` wrote them */

@@ -179,3 +179,27 @@ async function failureOf(work: Promise<unknown>): Promise<unknown> {
     return error
   }
 }
+
+test('workers get the classes of rows and broadcasts, and never two versions of one', async () => {
+  await using cluster = await LocalCluster.start(1)
+  const mesh = await cluster.connect()
+  let rate = 1
+  class Priced {
+    net = 10
+    get total(): number {
+      return this.net * rate
+    }
+  }
+  class Named {
+    get name(): string {
+      return 'fig'
+    }
+  }
+  const rows = mesh.parallelize([new Priced()], 1)
+  const shared = mesh.broadcast(new Named())
+  expect(await rows.map(row => [row.total, shared.value.name]).collect()).toEqual([[10, 'fig']])
+  rate = 2
+  const facts = (row: Priced) => [row.total, row instanceof Priced]
+  await expect(rows.map(facts).collect()).rejects.toMatchObject({ code: 'CLOSURE_REFUSED' })
+  expect(await mesh.parallelize([new Priced()], 1).map(facts).collect()).toEqual([[20, true]])
+})

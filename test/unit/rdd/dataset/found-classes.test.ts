@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Classes that keep their instances' methods without `registerClass()`. */
@@ -75,6 +75,80 @@ test('a class gets the current values of its variables in each action', async ()
   expect(await totals.collect()).toEqual([10])
   rate = 2
   expect(await totals.collect()).toEqual([20])
+})
+
+test('a job is refused if a class has changed since its rows or broadcasts were stored', async () => {
+  const { mesh } = local()
+  const tax = { rate: 1 }
+  class Taxed {
+    net = 10
+    get total(): number {
+      return this.net * tax.rate
+    }
+  }
+  const made = () => mesh.range(1).map(() => new Taxed())
+  const shared = mesh.broadcast(new Taxed())
+  const [cached, kept, saved] = [made().cache(), made(), made()]
+  await Promise.all([cached.count(), kept.localCheckpoint(), saved.checkpoint()])
+  const stored = [mesh.parallelize([new Taxed()]), mesh.range(1).map(() => shared.value), cached, kept, saved]
+  for (const rows of stored) expect(await rows.map(each => each.total).first()).toBe(10)
+  tax.rate = 2
+  for (const rows of stored)
+    for (const fn of [(each: Taxed): unknown => each.total, (each: Taxed) => each instanceof Taxed])
+      await expect(rows.map(fn).first()).rejects.toThrow(
+        /the class Taxed, or a value that it uses, has changed/,
+      )
+  const again = mesh.parallelize([new Taxed()])
+  expect(await again.map(each => [each.total, each instanceof Taxed]).first()).toEqual([20, true])
+})
+
+test('a class may change between jobs that read a cache which was made without it', async () => {
+  const { mesh } = local()
+  let weight = 0
+  class Model {
+    of(money: Money): number {
+      return money.euros * weight
+    }
+  }
+  const data = mesh
+    .range(1)
+    .map(() => new Money(2, 'usd'))
+    .cache()
+  for (weight of [1, 2, 3]) expect(await data.map(each => new Model().of(each)).sum()).toBe(weight)
+})
+
+test('a plan carries only the classes that its lineage reaches', async () => {
+  const { mesh } = local()
+  const run = vi.spyOn(mesh.runner, 'run')
+  const sentFor = async (rdd: { count(): Promise<number> }) => {
+    await rdd.count()
+    return run.mock.lastCall![0].classes?.map(({ id }) => id.split('#')[0])
+  }
+  const token = 'secret'
+  class Signer {
+    sign(): string {
+      return token
+    }
+  }
+  expect(await sentFor(mesh.parallelize([new Signer()]))).toEqual(['Signer'])
+  expect(await sentFor(mesh.range(1).map(n => n + 1))).toBeUndefined()
+
+  const made = () => mesh.range(1).map(() => new Refund(1, 'eur'))
+  const [cached, kept, saved] = [made().cache(), made(), made()]
+  await Promise.all([cached.count(), kept.localCheckpoint(), saved.checkpoint()])
+  await made().saveAsObjectFile('/refunds')
+  const shared = mesh.broadcast(new Refund(1, 'eur'))
+  for (const rdd of [
+    made(),
+    cached,
+    kept,
+    saved,
+    mesh.objectFile('/refunds'),
+    mesh.parallelize([new Refund(1, 'eur')]),
+    await mesh.fromAsync([new Refund(1, 'eur')]),
+    mesh.range(1).map(() => shared.value),
+  ])
+    expect(await sentFor(rdd)).toEqual(['Money', 'Refund'])
 })
 
 test('an instance that is reused for the next row is copied', async () => {
