@@ -5,6 +5,7 @@ import { createLocal } from '../../../src/sql/index.ts'
 async function outcomeOf(program: string): Promise<{ result: unknown; warnings: string[] }> {
   const warnings: string[] = []
   await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+  // oxlint-disable-next-line typescript/no-implied-eval -- Each case is the source of a program.
   const run = new Function(
     'rdd',
     'mesh',

@@ -29,7 +29,6 @@ const LONG_JSON = `{"k":"${PADDING}","v":1}\n`.repeat(6_000)
 const afterOnes = (one, ...last) => [...Array(6_000).fill(one), ...last]
 const DIGITS = '12345678901234567890.12'
 
-
 test.each([
   [`{ skipFooter: 1 }`, 'k,v\na,1\nb,2\nTotal,3\n', [1n, 2n]],
   [`{ skipFooter: 0 }`, 'k,v\na,1\nb,2\nTotal,3\n', [1n, 2n, 3n]],
