@@ -76,6 +76,8 @@ function shapeOf(text: string): string {
   const blurred = (part: string): string => `translate(${part}, '23456789', '11111111')`
   return (
     `CASE WHEN NOT regexp_matches(${text}, '^.{0,40}$') OR NOT regexp_matches(${text}, '\\d') THEN '' ` +
+    // Only their very digits show that 2,3 and 2,30 are the same number.
+    `WHEN regexp_matches(${text}, '^\\d\\d?(,\\d0?)?$') THEN ${text} ` +
     `WHEN regexp_matches(${text}, '^\\d\\d?\\D\\d\\d?\\D') THEN left(${text}, 10) || ${blurred(`substr(${text}, 11)`)} ` +
     `ELSE ${blurred(text)} END`
   )

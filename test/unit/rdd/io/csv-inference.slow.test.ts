@@ -146,6 +146,70 @@ test.each<[string, RegExp, object, number]>([
   expect(await readings(content, remedy)).toMatchObject(ofBoth({ rows: { length } }))
 })
 
+test.each([
+  ['key,value\n\nname,demo\nwidth,3\nheight,4\n', 2, 3],
+  ['#key,value\nname,demo\nwidth,3\n', 1, 2],
+  ['id,,\nAnn,Lee,Rome\nBob,Ray,Oslo\n', 1, 2],
+  ['sep=;\nid;;\nAnn;Lee;Rome\nBob;Ray;Oslo\n', 2, 2],
+])('the header of %j is not dropped as a title', async (content, titleLines, length) => {
+  const skip = content.startsWith('sep=') ? 1 : 0
+  const message = new RegExp(`a title or the header.*skip: ${titleLines}.*skip: ${skip}`)
+  await expectRefusal(content, message)
+  const options = { header: true, delimiter: skip === 1 ? ';' : ',' }
+  expect(await readings(content, options)).toEqual(ofBoth(expect.stringMatching(message)))
+  expect(await readings(content, { skip })).toMatchObject(ofBoth({ rows: { length } }))
+  expect(await readings(content, { skip: titleLines })).toMatchObject(
+    ofBoth({ rows: { length: length - 1 } }),
+  )
+})
+
+test.each(['Staff\n', 'Staff,,\n,,\n', '# staff\n'])(
+  '%j is a title also above a table of only text',
+  async title => {
+    await expectRows(`${title}a,b,c\nAnn,Lee,Rome\n`, [{ a: 'Ann', b: 'Lee', c: 'Rome' }])
+  },
+)
+
+describe('a column with commas or spaces between digits', () => {
+  const fileOf = (delimiter: string, values: string[]): string =>
+    `k${delimiter}v\n${values.map(value => `a${delimiter}"${value}"\n`).join('')}`
+  const rowsOf = (values: unknown[]): object[] => values.map(v => ({ k: 'a', v }))
+
+  test.each([
+    [',', ['1,10', '1,1'], ',', [1.1, 1.1]],
+    [',', ['1,10', '2,3'], ',', [1.1, 2.3]],
+    [',', ['1,0', '1'], ',', [1, 1]],
+    [';', ['2,2', '3,30', '3,3', '4,4'], ',', [2.2, 3.3, 3.3, 4.4]],
+    [',', ['101,102,103', '104'], '.', [101_102_103, 104]],
+    [',', ['5,17,230'], '.', [517_230]],
+    [',', ['101 102', '103'], '.', [101_102, 103]],
+  ])('stays text between %j if it may have lists: %j', async (delimiter, values, decimal, numbers) => {
+    const content = fileOf(delimiter, values)
+    const warnings = [expect.stringMatching(`may be a list or a number.*decimal: '[${decimal}]'`)]
+    expect(await readings(content)).toEqual(ofBoth({ rows: rowsOf(values), warnings }))
+    await expectRows(content, rowsOf(numbers), { decimal })
+  })
+
+  test.each([
+    [',', ['9,50', '2,25', '7'], [9.5, 2.25, 7]],
+    [',', ['9,5', '2,25', '7,0'], [9.5, 2.25, 7]],
+    [',', ['1,10', '1,1', '1,05'], [1.1, 1.1, 1.05]],
+    [';', ['9,50', '2,5'], [9.5, 2.5]],
+    [',', ['331,449,281', '5,421,241'], [331_449_281, 5_421_241]],
+    [',', ['250,000,000'], [250_000_000]],
+  ])('has numbers between %j otherwise: %j', async (delimiter, values, numbers) => {
+    await expectRows(fileOf(delimiter, values), rowsOf(numbers))
+  })
+
+  test('keeps its lists beside a column with decimal commas', async () => {
+    const rows = [
+      { price: 9.05, v: '1,10' },
+      { price: 2.5, v: '1,1' },
+    ]
+    expect(await readings('price;v\n9,05;1,10\n2,50;1,1\n')).toMatchObject(ofBoth({ rows }))
+  })
+})
+
 test.each([' b', '192.168.100.200'])('the lone value %j stays as it is', async v => {
   expect(await readings(`k;v\na;${v}\n`)).toMatchObject(ofBoth({ rows: [{ k: 'a', v }] }))
 })

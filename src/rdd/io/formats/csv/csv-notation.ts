@@ -47,6 +47,8 @@ type Reading = Exclude<Notation, Ambiguity>
 
 const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
 const MARKED_NUMBER = /^-?\d[\d.,'’\s]*(?:[eE][+-]?\d+)?$/
+/** Its items have no sign and no leading zero. */
+const LIST = /^(?:0|[1-9]\d*)(?:(?:,(?:0|[1-9]\d*))*|(?: [1-9]\d*)+)$/
 const IP_ADDRESS = /^\d+(?:\.[0-2]\d\d){3}$/
 /** Two-digit years from here on are read as 2040 to 2068, but are as likely to be years of birth. */
 const DOUBTFUL_YEARS_FROM = 2040
@@ -63,7 +65,14 @@ export function inferNotations(
   const order = given.order ?? own.order ?? others.order
   return file.columns.map((column, at) => {
     const all = readings[at]!
-    if (all[0]?.kind !== 'date') return numberNotation(column, all, decimal, file)
+    if (all[0]?.kind !== 'date') {
+      const found = numberNotation(column, all, decimal, file)
+      // That other columns have such numbers says nothing about this one.
+      if (found?.kind !== 'number' || found.decimal === given.decimal) return found
+      const example = listIn(column, found, file)
+      const choices = [{ decimal: found.decimal }]
+      return example === undefined ? found : { kind: 'ambiguous', of: 'number', example, choices }
+    }
     const formats = all.flatMap(each => (each.kind === 'date' ? each.format : []))
     return dateNotation(column, formats, order, given.order !== undefined)
   })
@@ -120,7 +129,8 @@ export function ambiguityText(
   { of, example, choices }: Ambiguity,
   spelt: (option: Ambiguity['choices'][0]) => string,
 ): string {
-  const doubt = choices.length > 1 ? `has several readings as a ${of}` : 'may be in either century'
+  const sole = of === 'date' ? 'may be in either century' : 'may be a list or a number'
+  const doubt = choices.length > 1 ? `has several readings as a ${of}` : sole
   return `${JSON.stringify(example)} ${doubt}. Name its form with ${choices.map(spelt).join(' or ')}`
 }
 
@@ -133,10 +143,14 @@ function only<Value>(values: readonly Value[]): Value | undefined {
   return new Set(values).size === 1 ? values[0] : undefined
 }
 
-function evidenceIn(readings: readonly Reading[][], { columns }: SampledFile): Evidence {
-  const sure = readings.flatMap((all, at) => (all.length === 1 ? { ...all[0]!, ...columns[at]! } : []))
+function evidenceIn(readings: readonly Reading[][], file: SampledFile): Evidence {
+  const sure = readings.flatMap((all, at) => (all.length === 1 ? { ...all[0]!, ...file.columns[at]! } : []))
   const decimals = sure.flatMap(each =>
-    each.kind === 'number' && each.values.some(value => value.includes(each.decimal)) ? each.decimal : [],
+    each.kind === 'number' &&
+    each.values.some(value => value.includes(each.decimal)) &&
+    listIn(each, each, file) === undefined
+      ? each.decimal
+      : [],
   )
   // A date that begins with a year of four digits or has a month's name says nothing about the others.
   const orders = sure.flatMap(each =>
@@ -209,6 +223,29 @@ function numberNotation(
   if (isPlain && !mayGroupByPoints(values, delimiter)) return undefined
   const example = values.find(value => /[.,]/.test(value))!
   return { kind: 'ambiguous', of: 'number', example, choices: [{ decimal: '.' }, { decimal: ',' }] }
+}
+
+/** A value that suggests that the column has lists of whole numbers. Undefined if it has no sign of that, or any value is no list. */
+function listIn(
+  { values, declared }: SampledColumn,
+  { decimal, thousands }: Extract<Reading, { kind: 'number' }>,
+  { delimiter }: SampledFile,
+): string | undefined {
+  if (declared === 'number' || !values.every(value => LIST.test(value))) return undefined
+  const lists = values.filter(value => /\D/.test(value))
+  if (thousands !== '') {
+    // Amounts seldom all begin with three digits, and only those of India have two in the middle.
+    const isEven = lists.every(value => /^\d{3}\D/.test(value))
+    return isEven ? lists[0] : lists.find(value => /\D\d\d\D/.test(value))
+  }
+  if (decimal !== ',') return undefined
+  const padded = lists.filter(value => value.endsWith('0'))
+  const all = new Set(values)
+  const merging = padded.find(value => all.has(value.slice(0, -1).replace(/,$/, '')))
+  // Programs print a fixed number of places, or no zero after the last digit. People who type between semicolons do neither.
+  const isUneven =
+    delimiter !== ';' && new Set(lists.map(value => value.length - value.indexOf(','))).size > 1
+  return merging ?? (isUneven ? padded.find(value => !value.endsWith(',0')) : undefined)
 }
 
 /** Spreadsheets write semicolons where commas are decimal. And no program prints both 950 and 1.200 as decimals. */

@@ -64,8 +64,8 @@ interface Division {
   /** From the header on. */
   rows: Row[]
   titleRows: number
-  /** The title may as well be the header of a single column. */
-  isDoubtful: boolean
+  /** What the first line of the title may as well be: the header of this table, or that of a single column. */
+  rival?: 'header' | 'column' | undefined
 }
 
 /** The number of records that are examined. */
@@ -139,8 +139,9 @@ function divide(body: string, syntax: CsvSyntax, given: GivenStructure): Divisio
     if (rows.length === STRUCTURE_RECORDS) break
   }
   const mayHaveTitle = given.skip === undefined && given.header !== false && !given.comment && !given.isSaved
-  const { titleRows = 0, isDoubtful = false } = (mayHaveTitle && titleOf(rows, syntax.delimiter)) || {}
-  return { syntax, rows: rows.slice(titleRows), titleRows, isDoubtful: isDoubtful && !given.delimiter }
+  const { titleRows = 0, rival } = (mayHaveTitle && titleOf(rows, syntax.delimiter)) || {}
+  const isSettled = rival === 'column' && Boolean(given.delimiter)
+  return { syntax, rows: rows.slice(titleRows), titleRows, rival: isSettled ? undefined : rival }
 }
 
 /** Finds a header below lines that are no part of its table: a title, details of the export, or names of groups of columns. */
@@ -162,17 +163,24 @@ function titleOf(rows: readonly Row[], delimiter: string): Omit<Division, 'synta
     const isRemark = (row: Row): boolean => isComment(row) && (isProven || row.cells.length !== width)
     const isTitle = (row: Row): boolean => isRemark(row) || (isProven ? isNarrow(row) : isSparse(row))
     if (!above.every(isTitle) && !(isProven && isApart && at === 1)) continue
-    if (isProven || above.every(isRemark)) return { titleRows: at, isDoubtful: false }
+    // A header may have an empty line below it, or lack names, and its first record may have only text.
+    const first = rows[0]!
+    const fitsTable = fittingShare([header, first]) === 1 && hasOnlyNames([first.cells])
+    const mayBeHeader =
+      fitsTable && !first.text.startsWith('# ') && (!isSparse(first) || !(isProven || isApart))
+    const title = { titleRows: at, rival: mayBeHeader ? 'header' : undefined } as const
+    if (isProven || above.every(isRemark)) return title
     if (table.length === 1 || fittingShare(table) < 1) continue
     // The index of pandas has no name, and neither may the second of two columns.
     if (above.some(({ cells }) => cells.length > 1) && width === 2 && !isApart) return undefined
     const isSingle = above.every(({ cells }) => cells.length === 1)
-    if (!isSingle || isApart) return { titleRows: at, isDoubtful: false }
+    if (!isSingle || isApart) return title
     // Few lines of a long list have the delimiter, and lists repeat their items.
     const repeats = table.slice(1).some(({ cells }) => cells.some(cell => header.cells.includes(cell)))
     if (at > table.length || repeats) return undefined
     const isProse = header.values.slice(1).some(value => value.startsWith(' '))
-    return { titleRows: at, isDoubtful: delimiter === '|' || (width === 2 && (isProse || delimiter === ';')) }
+    const mayBeColumn = delimiter === '|' || (width === 2 && (isProse || delimiter === ';'))
+    return { titleRows: at, rival: mayBeColumn ? 'column' : undefined }
   }
   return undefined
 }
@@ -221,14 +229,17 @@ function isInApostrophes({ rows, syntax }: Division): boolean {
   return rows.length > 1 && rows.slice(1).every(quotesValue) && (rows.length > 2 || quotesValue(rows[0]!))
 }
 
-function titleDoubt({ isDoubtful, rows, syntax }: Division, above: number): Doubt | undefined {
-  if (!isDoubtful) return undefined
+function titleDoubt({ rival, rows, syntax }: Division, above: number): Doubt | undefined {
+  if (rival === undefined) return undefined
+  const skipping: Doubt['remedies'][0] = [{ skip: above + rows[0]!.line - 1 }, 'leaves the title out']
+  if (rival === 'header')
+    return {
+      problem: 'its first line is either a title or the header',
+      remedies: [skipping, [{ skip: above }, 'reads it as the header']],
+    }
   return {
     problem: `it has either a title, or one column with ${JSON.stringify(syntax.delimiter)} in its values`,
-    remedies: [
-      [{ skip: above + rows[0]!.line - 1 }, 'leaves the title out'],
-      [{ delimiter: syntax.delimiter === ',' ? '\t' : ',' }, 'reads one column'],
-    ],
+    remedies: [skipping, [{ delimiter: syntax.delimiter === ',' ? '\t' : ',' }, 'reads one column']],
   }
 }
 
