@@ -30,6 +30,8 @@ import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.t
 import { localVersions } from '../files/local-versions.ts'
 import { isInternalPath, refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
+import { VersionGate } from '../jobs/version-gate.ts'
+import { CSV_INFERENCE } from '../log/gates.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
@@ -53,6 +55,8 @@ export class MeshFiles implements FileResolver {
   readonly versionsOf = async (path: string) =>
     isLocalPath(path) ? localVersions : meshVersions(this.#files)
   readonly hold: FileResolver['hold'] = (...given) => this.#holds.hold(...given)
+  readonly infersCsv = (options: AbortOptions) => this.#gate.isOpen(CSV_INFERENCE, options)
+  readonly #gate: VersionGate
   readonly #files: FileClient
   readonly #access: MeshAccess
   readonly #session: string
@@ -72,6 +76,7 @@ export class MeshFiles implements FileResolver {
     this.#files = files
     this.store = new MeshStore(files, access, session)
     this.#access = access
+    this.#gate = new VersionGate(access)
     this.#finder = new FileFinder(files, access)
     this.#holds = new FileHolds(access, sessionStore)
     this.#session = session

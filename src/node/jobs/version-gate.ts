@@ -2,7 +2,7 @@ import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { CACHED_UPDATES, GATES, PROGRAM_STATE } from '../log/gates.ts'
+import { CACHED_UPDATES, GATES, PROGRAM_STATE, type Gate } from '../log/gates.ts'
 import { MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
@@ -28,10 +28,13 @@ export class VersionGate {
 
   /** Leaves out of a plan the defaults that some peers lack. */
   async supported(plan: Plan, options: AbortOptions): Promise<Plan> {
-    const { since } = CACHED_UPDATES
     const { actionId, ...former } = plan
-    if (actionId === undefined || this.#version >= since) return plan
-    return (await this.#ask(options)).version >= since ? plan : former
+    return actionId === undefined || (await this.isOpen(CACHED_UPDATES, options)) ? plan : former
+  }
+
+  /** Whether all peers have passed a gate. */
+  async isOpen({ since }: Gate, options: AbortOptions): Promise<boolean> {
+    return this.#version >= since || (await this.#ask(options)).version >= since
   }
 
   /** Warns once of each thing that a plan's tasks may lack on the older peers, if there are any. */

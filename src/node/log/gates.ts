@@ -16,6 +16,9 @@ export const DUCKDB_2: Gate = { since: 8, entry: 'rdd.start-over' }
 /** A peer of 0.8.0 sends a cached partition's accumulator updates with its result, so plans go without `actionId` until then. */
 export const CACHED_UPDATES: Gate = { since: 8 }
 
+/** A peer of 0.8.0 infers neither the title nor the notations of a CSV file, so plans go without `infersForm` until then. */
+export const CSV_INFERENCE: Gate = { since: 8 }
+
 /** A peer of 0.8.0 would pass bigints to a udf with `integers: 'number'`. */
 const UDF_NUMBERS: Gate = {
   since: 8,
@@ -46,4 +49,11 @@ export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => module
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES, UDF_NUMBERS, WITHOUT_COLUMNS, PROGRAM_STATE]
+export const GATES: readonly Gate[] = [
+  DUCKDB_2,
+  CACHED_UPDATES,
+  CSV_INFERENCE,
+  UDF_NUMBERS,
+  WITHOUT_COLUMNS,
+  PROGRAM_STATE,
+]

@@ -71,6 +71,7 @@ const CSV = {
   skipFooter: true,
   skipEmpty: true,
   trim: true,
+  dates: true,
 } satisfies OptionNames<CsvOptions>
 export const ACCUMULATOR_PARAM = { zero: true, add: true, merge: true } satisfies OptionNames<
   AccumulatorParam<unknown>

@@ -165,26 +165,29 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
   const hasImplicitFolders =
     options.folderColumns === undefined && (options.header === true || options.columns !== undefined)
-  const given = {
-    ...options,
-    strict: options.strict ?? true,
-    keepsRemainders: true,
-    ...(hasImplicitFolders && IMPLICIT_FOLDERS),
+  const former = { ...options, strict: options.strict ?? true, ...(hasImplicitFolders && IMPLICIT_FOLDERS) }
+  const given = { ...former, infersForm: true, keepsRemainders: options.dates === undefined }
+  // The first action decides for all, since they may share cached partitions and shuffles.
+  let chosen: typeof former | undefined
+  const planned = async (abort: AbortOptions): Promise<typeof former> => {
+    const infers = (await resolver.infersCsv?.(abort)) ?? true
+    return (chosen ??= infers ? given : former)
   }
-  const sample = (found: FoundFile[], abort: AbortOptions): ReturnType<typeof commonSchema> =>
-    commonSchema(
+  const sample = async (found: FoundFile[], abort: AbortOptions): ReturnType<typeof commonSchema> =>
+    await commonSchema(
       found.map(file => requesterInput(file, resolver, abort)),
-      given,
+      await planned(abort),
     )
   const withText = (texts: readonly string[], listed?: FoundFile[]): Lineage & { op: 'files' } => ({
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     hasImplicitFolders,
     async find(resolve, abort) {
-      const found = listed ?? (await resolve())
-      if ((found.length < 2 && texts.length === 0) || !isInferring(given)) return { files: found }
+      const [found, reading] = await Promise.all([listed ?? resolve(), planned(abort)])
+      if ((found.length < 2 && texts.length === 0) || !isInferring(given))
+        return { files: found, read: builtin('readCsv', [], [reading]) }
       const { types, evidence } = await sample(found, abort)
       const common = [...types, ...texts.map(name => [name, 'string'])]
-      return { files: found, read: builtin('readCsv', [], [given, common, evidence]) }
+      return { files: found, read: builtin('readCsv', [], [reading, common, evidence]) }
     },
   })
   const inference = {

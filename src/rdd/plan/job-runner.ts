@@ -229,6 +229,8 @@ export interface FileResolver {
   ): Promise<TextSplit[]>
   /** The files themselves, in the same order. Throws NOT_FOUND. */
   resolveFiles(paths: readonly string[], options?: ResolveOptions): Promise<FoundFile[]>
+  /** Whether all peers infer the form of a CSV file, as those of 0.8.0 do not. @default true */
+  infersCsv?(options: AbortOptions): Promise<boolean>
   /** For the files of this pattern. */
   versionsOf(pattern: string): Promise<FileVersions>
   /** The first names in a directory, hidden ones included; none if there is no such directory. */

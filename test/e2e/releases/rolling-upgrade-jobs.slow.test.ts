@@ -45,6 +45,15 @@ async function expectPlainSaves(client: Mesh, round: string): Promise<void> {
   expect((await sizes(json)).slice(1, 3)).toEqual(['part-00000.jsonl 4', 'part-00001.jsonl 0'])
 }
 
+/** The rows of a CSV file's many copies, which peers of both releases read. @returns the distinct ones */
+async function untidyRows(client: Mesh): Promise<string[]> {
+  const rows = client.csv('/untidy', { header: true, types: true })
+  return await rows
+    .map(row => JSON.stringify(row))
+    .distinct()
+    .collect()
+}
+
 /** Runs a job that reads one field, attached and detached. @returns whether each was pruned */
 async function runPrunable(client: Mesh): Promise<boolean[]> {
   const amounts = client.csv('/sales.csv', { header: true }).map(({ amount }) => amount)
@@ -67,6 +76,10 @@ test(
     // This client stays connected for the whole upgrade.
     await using client = await connect({ from: mesh.cwd })
     await putInputs(client)
+    for (let copy = 0; copy < 12; copy++)
+      await client.fs.put(`/untidy/${copy}.csv`, Buffer.from('item; price\ntea; 9,50\n;\n'), {
+        parents: true,
+      })
     const calling = client.sql('select twice(4) as n', {
       functions: { twice: udf('INTEGER', (n: number) => 2 * n) },
     })
@@ -76,6 +89,14 @@ test(
       await expectPlainSaves(client, round)
       expect(await calling.collect()).toEqual([{ n: 8 }])
       expect(await runPrunable(client)).toEqual([true, true])
+      // The mesh's version rises shortly after the last upgrade.
+      if (round === 'upgraded')
+        await waitFor('the new reading', async () => (await untidyRows(client)).length === 1)
+      expect((await untidyRows(client)).toSorted()).toEqual(
+        round === 'upgraded'
+          ? ['{"item":"tea","price":9.5}']
+          : ['{"item":""," price":""}', '{"item":"tea"," price":" 9,50"}'],
+      )
     }
     const expectSql = async (round: string): Promise<void> => {
       for (const [name, program] of Object.entries({ new: PROGRAM, old }))

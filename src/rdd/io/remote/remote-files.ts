@@ -27,6 +27,7 @@ export class RemoteFiles implements FileResolver {
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
   readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
   readonly hold: FileResolver['hold'] = (...given) => this.#inner.hold(...given)
+  readonly infersCsv = async (options: AbortOptions) => (await this.#inner.infersCsv?.(options)) ?? true
   readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
   readonly versionsOf: FileResolver['versionsOf'] = async path =>
     isRemotePath(path) ? (await import('./s3-versions.ts')).s3Versions : await this.#inner.versionsOf(path)

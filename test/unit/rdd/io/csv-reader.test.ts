@@ -47,7 +47,7 @@ test('a CSV file split at record boundaries yields the same rows for any splits 
         }
         const file = { path: '/c.csv', fileId: 'f', cut: 'csv', packed: false, blocks } as const
         const bytes = Buffer.concat(records)
-        const read = csvReader({ header: true, skipEmpty: false, trim: false })
+        const read = csvReader({ header: true, skipEmpty: false, trim: false, infersForm: true })
         const parts = partsOf([{ ...file, blocks }], { by: 'block', cuts: ['csv'] })
         expect(parts).toHaveLength(blocks.length)
         const found: unknown[] = []
@@ -59,6 +59,49 @@ test('a CSV file split at record boundaries yields the same rows for any splits 
       },
     ),
   )
+})
+
+test.each<[string, object[], RegExp | undefined]>([
+  [
+    'Sales,\nk,v\na,1\n',
+    [
+      { Sales: 'k', column_2: 'v' },
+      { Sales: 'a', column_2: '1' },
+    ],
+    /0\.8\.0/,
+  ],
+  ['k|v\na|1\n', [{ 'k|v': 'a|1' }], /0\.8\.0/],
+  ['k, v\na, b\n', [{ k: 'a', ' v': ' b' }], /0\.8\.0/],
+  [
+    'k,v\n,\na,1\n',
+    [
+      { k: '', v: null },
+      { k: 'a', v: 1 },
+    ],
+    /0\.8\.0/,
+  ],
+  [
+    'k,v\na,1\nb,2\nTotal,3\n',
+    [
+      { k: 'a', v: 1 },
+      { k: 'b', v: 2 },
+      { k: 'Total', v: 3 },
+    ],
+    /0\.8\.0/,
+  ],
+  ['k;v\n9,50;1.200\n', [{ k: '9,50', v: '1.200' }], /decimal: ','/],
+  ['k\n22.01.2026\n', [{ k: '22.01.2026' }], /dateFormat/],
+  ['sep=;\nk;v\n12E3;1\n', [{ k: 12_000, v: 1 }], undefined],
+])('a plan of 0.8.0 reads %j as the peers of 0.8.0 do', async (text, rows, warning) => {
+  const bytes = Buffer.from(text)
+  const warnings: string[] = []
+  const input = {
+    ...inputOf(bytes, 0, bytes.length, 64),
+    warn: (_: string, message: string) => void warnings.push(message),
+  }
+  const read = csvReader({ header: true, types: true })
+  expect((await Array.fromAsync(read(input, new AbortController().signal))).flat()).toEqual(rows)
+  expect(warnings[0]).toEqual(warning && expect.stringMatching(warning))
 })
 
 test('fixed-length records are split at record boundaries, regardless of block boundaries', () => {

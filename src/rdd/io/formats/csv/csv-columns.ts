@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../../base/errors.ts'
 import { totalLabel } from '../../untidy/classifier.ts'
 import { hasIsoForm } from './csv-dates.ts'
+import { formerNotations } from './csv-former.ts'
 import {
   ambiguityText,
   givenEvidence,
@@ -22,7 +23,7 @@ import {
   type ColumnSample,
   type CsvWarning,
 } from './csv-warnings.ts'
-import { isInferring, type CommonSchema, type CsvOptions } from './csv-options.ts'
+import { isInferring, type CommonSchema, type CsvOptions, type PlannedCsvOptions } from './csv-options.ts'
 import { isEmpty } from './csv-shape.ts'
 import { isSavedFile } from './csv-structure.ts'
 import { inferType, strictReaders, type CsvType, type ValueNotation } from './csv-types.ts'
@@ -65,11 +66,11 @@ export class CsvColumns {
   /** The input of the inference of notations. */
   readonly sampled: SampledFile
   readonly #sample: CsvSample
-  readonly #options: CsvOptions
+  readonly #options: PlannedCsvOptions
   readonly #common: ReadonlyMap<ColumnKey, CsvType>
   readonly #samples: readonly ColumnSample[]
 
-  constructor(sample: CsvSample, options: CsvOptions, common: CommonSchema) {
+  constructor(sample: CsvSample, options: PlannedCsvOptions, common: CommonSchema) {
     this.#sample = sample
     this.#options = options
     this.#common = new Map(common.types)
@@ -80,8 +81,7 @@ export class CsvColumns {
     })
     const delimiter = columns.length > 1 ? sample.delimiter : undefined
     this.sampled = { columns, delimiter, isSaved: isSavedFile(sample.path) }
-    const given = givenEvidence(options, options.dateFormat)
-    const notations = inferNotations(this.sampled, given, common.evidence)
+    const notations = this.#notations(this.sampled, common.evidence)
     // A column of small integers may have fractions or thousands later.
     const usual = notations.find(each => each?.kind === 'number' && each.decimal === ',')
     this.all = this.#samples.map((each, index) => {
@@ -109,7 +109,7 @@ export class CsvColumns {
   ambiguityOf(column: CsvColumn, value: string): Ambiguity | undefined {
     const { values } = this.sampled.columns[this.all.indexOf(column)]!
     const columns = [...this.sampled.columns, { values: [...values, value] }]
-    const notation = inferNotations({ ...this.sampled, columns }, givenEvidence(this.#options)).at(-1)
+    const notation = this.#notations({ ...this.sampled, columns }).at(-1)
     return notation?.kind === 'ambiguous' ? notation : undefined
   }
 
@@ -126,6 +126,13 @@ export class CsvColumns {
       const warning = this.#warning({ key, values }, column) ?? this.#mismatch(key, type)
       return warning === undefined ? [] : [warning]
     })
+  }
+
+  #notations(file: SampledFile, others?: Evidence): (Notation | undefined)[] {
+    const given = givenEvidence(this.#options, this.#options.dateFormat)
+    return this.#options.infersForm === true
+      ? inferNotations(file, given, others)
+      : formerNotations(file, given)
   }
 
   #column({ key, values }: ColumnSample, index: number, inferred: Notation | undefined): CsvColumn {
@@ -147,7 +154,10 @@ export class CsvColumns {
         ambiguity: found,
       }
     if (named !== undefined) return { key, type: named, source: 'options', notation }
-    const type = common === 'string' ? common : (inferType(values, strictReaders(notation)) ?? common)
+    const type =
+      common === 'string'
+        ? common
+        : (inferType(values, strictReaders(notation), options.infersForm === true) ?? common)
     return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample', notation }
   }
 

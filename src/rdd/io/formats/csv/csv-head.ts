@@ -1,8 +1,9 @@
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
+import { FORMER_READING, formerLayout } from './csv-former.ts'
 import { caseWarnings, spelt, type CsvWarning } from './csv-warnings.ts'
-import { isInferring, type CommonSchema, type CsvOptions } from './csv-options.ts'
+import { isInferring, type CommonSchema, type CsvOptions, type PlannedCsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
 import { isEmpty, lineCount, offsetAfterLines } from './csv-shape.ts'
@@ -54,20 +55,27 @@ export function headOf(
   path: string,
   text: string,
   isAll: boolean,
-  given: CsvOptions,
+  given: PlannedCsvOptions,
   common: CommonSchema,
 ): CsvHead {
-  const { header = false, quote = '"', escape = quote } = given
+  const { header = false, quote = '"', escape = quote, infersForm = false } = given
   const isSaved = isSavedFile(path)
-  const structure = header ? structureOf(path, text, given) : undefined
-  const { trim = structure?.isPadded ?? false, skipEmpty = header && !isSaved } = given
+  const inferred = header ? structureOf(path, text, given) : undefined
+  const structure = infersForm ? inferred : undefined
+  const former = infersForm ? undefined : inferred && formerLayout(text, given, inferred)
+  if (structure?.doubt !== undefined) throw badContent(path, doubtText(structure.doubt, spelt))
+  const { trim = structure?.isPadded ?? false, skipEmpty = structure !== undefined && !isSaved } = given
   const options = { ...given, trim, skipEmpty }
-  const delimiter = structure?.syntax.delimiter ?? given.delimiter ?? ','
+  const delimiter = structure?.syntax.delimiter ?? former?.delimiter ?? given.delimiter ?? ','
   // A query saves the NULL of its only column as an empty line.
   const keepsEmptyLines = isSaved && structure?.width === 1
-  const syntax = { delimiter, quote, escape, isPadded: trim, keepsEmptyLines }
-  const parser = new CsvParser(text, syntax, offsetAfterLines(text, structure?.skip ?? given.skip ?? 0))
-  const trimsNames = given.trim ?? !isSaved
+  const syntax = { delimiter, quote, escape, isPadded: trim && infersForm, keepsEmptyLines }
+  const parser = new CsvParser(
+    text,
+    syntax,
+    offsetAfterLines(text, structure?.skip ?? former?.skip ?? given.skip ?? 0),
+  )
+  const trimsNames = given.trim ?? (infersForm && !isSaved)
   const written = header ? (nextRecord(parser, { trim: trimsNames, skipEmpty }) ?? []) : undefined
   const dataStart = Math.min(parser.position, text.length)
   // The last line may lack a line break.
@@ -79,7 +87,10 @@ export function headOf(
   const names =
     written === undefined ? options.columns : uniqueNames(written.slice(0, written.length - skippedColumns))
   const columns = new CsvColumns({ path, names, delimiter, records }, given, common)
-  const warnings = (): CsvWarning[] => [...caseWarnings(written ?? [], options), ...columns.warnings()]
+  const warnings = (): CsvWarning[] =>
+    former?.isUntidy === true
+      ? [FORMER_READING]
+      : [...caseWarnings(written ?? [], options), ...columns.warnings()]
   return { syntax, lines, names, skippedColumns, columns, trim, skipEmpty, warnings }
 }
 
@@ -87,9 +98,7 @@ function structureOf(path: string, text: string, options: CsvOptions): CsvStruct
   const { delimiter, quote = '"', escape, skip, multiLine } = options
   const trustsQuotes = options.quote !== undefined || multiLine !== undefined || isDropping(options)
   const given = { delimiter, quote, escape, skip, header: true, trustsQuotes, isSaved: isSavedFile(path) }
-  const structure = inferStructure(text, given)
-  if (structure.doubt !== undefined) throw badContent(path, doubtText(structure.doubt, spelt))
-  return structure
+  return inferStructure(text, given)
 }
 
 function nextRecord(parser: CsvParser, { trim, skipEmpty }: CsvOptions): string[] | undefined {

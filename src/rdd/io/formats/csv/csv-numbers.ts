@@ -8,6 +8,8 @@ export interface NumberNotation {
 
 /** Without leading zeros: 007 is a name, not a number. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
+/** Matches `1.200`, which is 1.2 or 1200. */
+export const POINT_OR_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/
 const SEPARATORS = { ',': ',', '.': '\\.', ' ': '[ \u00a0\u202f\u2009]', "'": "['’]" } as const
 
 /** As Shoal and Spark, pandas, and DuckDB write them. */

@@ -78,12 +78,16 @@ export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecor
    * @default with `header`: for names, and for values if a space follows each delimiter
    */
   trim?: boolean
+  /** A `Date` carries the digits after its millisecond, which a save keeps. `'date'` rounds it down for good. */
+  dates?: 'date'
 }
 
 /** The same in a plan. */
 export interface PlannedCsvOptions extends CsvOptions {
   /** A `Date` gets the digits after its millisecond. The plans of 0.8.0 lack this, and round down. */
   keepsRemainders?: boolean
+  /** The structure and the notations are inferred. It is not set while any peer has 0.8.0, which would ignore it. */
+  infersForm?: boolean
 }
 
 /** The types that samples of several files have in common, by the name or the position of the column. */

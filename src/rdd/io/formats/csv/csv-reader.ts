@@ -1,6 +1,7 @@
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import type { CsvWarning } from './csv-warnings.ts'
+import { FORMER_READING } from './csv-former.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type RecordText } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions, type PlannedCsvOptions } from './csv-options.ts'
@@ -62,7 +63,8 @@ export function csvReader(
       const fault =
         mayHaveTotal && (await totalFault(maker.last, () => text.wholeText(), head.syntax, head.lines))
       mayHaveTotal = false
-      if (fault)
+      if (fault && options.infersForm !== true) warn(FORMER_READING)
+      else if (fault)
         throw badContent(input.path, `${fault}; { skipFooter: 1 } skips it, and { skipFooter: 0 } keeps it`)
     }
     const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0, checkTotal }

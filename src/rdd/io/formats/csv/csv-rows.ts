@@ -17,14 +17,13 @@ import type { CsvHead } from './csv-head.ts'
 import { isInferring, type PlannedCsvOptions } from './csv-options.ts'
 import { CsvError, type UnreadValues } from './csv-parser.ts'
 import { ambiguityText } from './csv-notation.ts'
+import { FORMER_READING } from './csv-former.ts'
+import { POINT_OR_THOUSANDS } from './csv-numbers.ts'
 import { isEmpty } from './csv-shape.ts'
 import { inferType, lenientReaders, strictReaders } from './csv-types.ts'
 import { isRounded } from '../exact-number.ts'
 
 type Reader = (text: string) => unknown
-
-/** Matches `1.200`, which is 1.2 or 1200. */
-const POINT_OR_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/
 
 /**
  * Converts parsed records (arrays of strings) to the rows that `csvReader` yields, with the names and types of the
@@ -107,6 +106,8 @@ export class CsvRows {
       const isTextColumn = (columns.all[0]?.type ?? 'string') === 'string'
       return (names !== undefined && names.length !== 1) || (values[0] !== '' && !isTextColumn)
     }
+    const { header, skipEmpty, infersForm } = this.#options
+    if (infersForm !== true && header === true && skipEmpty === undefined) this.#warn(FORMER_READING)
     return this.#head.skipEmpty
   }
 
@@ -177,7 +178,7 @@ export class CsvRows {
   #valueReader(column: CsvColumn): Reader {
     const { type, source, notation } = column
     const strict = strictReaders(notation)
-    if (source === 'none') return unsampledReader(column)
+    if (source === 'none') return this.#options.infersForm === true ? unsampledReader(column) : strict.string
     const read = source === 'options' ? lenientReaders(strict, notation)[type] : strict[type]
     if (type === 'date' && this.#options.keepsRemainders === true) return exactDateReader(read)
     return type === 'number' && source === 'sample' ? this.#numberReader(column, read) : read

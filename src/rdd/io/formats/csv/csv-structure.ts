@@ -74,7 +74,7 @@ const TITLE_ROWS_MAX = 30
 /** Of two that fit equally, the comma is more likely to be part of a value. */
 export const DELIMITERS = ['\t', ';', ',', '|']
 /** Excel takes the delimiter from such a first line. */
-const DELIMITER_LINE = /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i
+export const DELIMITER_LINE = /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i
 
 /** Whether a job of Shoal or Spark has written the file. It has no title, padding or total, and its empty rows are data. */
 export function isSavedFile(path: string): boolean {

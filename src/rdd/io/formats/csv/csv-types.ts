@@ -51,11 +51,15 @@ export function lenientReaders(strict: ValueReaders, { dateFormat }: ValueNotati
 }
 
 /** Text, unless all values are of another type. Undefined without values. */
-export function inferType(values: readonly string[], readers: ValueReaders): CsvType | undefined {
+export function inferType(
+  values: readonly string[],
+  readers: ValueReaders,
+  findsCodes = true,
+): CsvType | undefined {
   if (values.length === 0) return undefined
   // Programs print an exponent with a sign, or after a fraction. Without both, 12E3 is more likely a code.
   const hasCodes =
     values.some(value => /^\d{2,}e\d+$/i.test(value)) && !values.some(value => /[.,]/.test(value))
-  if (hasCodes) return 'string'
+  if (findsCodes && hasCodes) return 'string'
   return INFERRED_TYPES.find(type => values.every(value => readers[type](value) !== undefined)) ?? 'string'
 }
