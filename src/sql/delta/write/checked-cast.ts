@@ -78,6 +78,9 @@ const JSON_PART: DataType = { kind: 'opaque', name: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
 const AS_LIST =
   ', because it is not JSON: to split it at its commas, cast it, or declare the type in its reader'
+const NANOSECONDS =
+  `has nanoseconds. To accept their loss, declare the column's type in the reader, or cast the value to TIMESTAMP, ` +
+  `or with a zone to TIMESTAMPTZ. A VARCHAR column keeps them`
 const WITH_USING = ': give the new values with USING'
 
 /** @throws SQL_INVALID where no value could fit */
@@ -196,7 +199,8 @@ function adviceFor(conversion: Conversion, target: Target, to: DeltaScalar): str
   const { path, advise, adviseWider } = target
   const way = wayOf(target)
   const cases = lossesOf(conversion, way, 'refuse').flatMap(loss => {
-    const reason = loss.reasons?.[way]
+    const isNanoseconds = loss === LOSSES.nanoseconds || loss === LOSSES.nanosecondsOfText
+    const reason = isNanoseconds && way === 'write' ? NANOSECONDS : loss.reasons?.[way]
     if (reason === undefined) return []
     const because = `, because it ${reason}`
     if (loss !== LOSSES.code) return `WHEN ${loss.occurs(conversion)} THEN ${literal(because)}`

@@ -14,7 +14,7 @@ import type { Database } from '../../duckdb/database.ts'
 import { nameOf, mismatchWarning, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
-import type { Evidence } from '../../../rdd/io/formats/csv/csv-notation.ts'
+import { ambiguousUse, type Evidence } from '../../../rdd/io/formats/csv/csv-notation.ts'
 import { applyNotations, notationsOf } from './column-notations.ts'
 import { InferenceWarnings } from './inference-warnings.ts'
 import { classesOf, OTHER, type Classes, type InferredColumn } from './inferred-column.ts'
@@ -199,7 +199,7 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
 
 async function correctedType(
   column: MergedColumn,
-  { format, database }: Verification,
+  { format, database, syntax }: Verification,
   warnings: InferenceWarnings,
 ): Promise<DataType> {
   const { inferred, classes } = column
@@ -209,7 +209,7 @@ async function correctedType(
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
   if (isSameType(inferred.type, HUGEINT) && classes.keys().every(name => name === '')) return BIGINT
   if (format === 'csv' && isTemporal(inferred.type) && classes.has(`${SUSPECT}`))
-    return await nanosecondType(column.inferredColumns, database)
+    return await nanosecondType(column, database, syntax)
   if (!classes.has(`${CHANGED}`)) return inferred.type
   return isSameType(inferred.type, DOUBLE) ? await exactType(column.inferredColumns, database) : VARCHAR
 }
@@ -235,17 +235,21 @@ function booleanType(
   return BOOLEAN
 }
 
-/** TIMESTAMP_NS has no zone, and only the years 1678 to 2261. Text keeps the digits of other times. */
+/** TIMESTAMP_NS has no zone, and only the years 1678 to 2261. Text keeps the digits of other times, but not their order. */
 async function nanosecondType(
-  inferredColumns: readonly InferredColumn[],
+  { inferred: first, inferredColumns }: MergedColumn,
   database: Database,
+  syntax: ReaderSyntax,
 ): Promise<DataType> {
   const verdictOn = (inferred: InferredColumn, text: string): string => {
     const check = { ...inferred, type: TIMESTAMP_NS, kind: 'parsed' } as const
     return `coalesce((${leafVerdict(check, text, parsed(check, text))})::VARCHAR, '')`
   }
   const all = await classesOf(inferredColumns, verdictOn, database)
-  return all.values().some(classes => classes.has(`${CHANGED}`)) ? VARCHAR : TIMESTAMP_NS
+  if (!all.values().some(classes => classes.has(`${CHANGED}`))) return TIMESTAMP_NS
+  const type = first.type.kind === 'timestamptz' ? 'TIMESTAMPTZ' : sqlName(first.type)
+  const advice = `${type} would lose its nanoseconds. ${typeAdvice('csv', syntax, first, type)} accepts that, and 'VARCHAR' keeps the text`
+  return { ...VARCHAR, ambiguous: ambiguousUse(first.column, advice) }
 }
 
 /** For numbers with more digits than a DOUBLE has. */

@@ -275,6 +275,46 @@ test.each([
   expect(await mesh.textFile('/saved').collect()).toEqual([saved])
 })
 
+describe('times with nanoseconds', () => {
+  const [ZONED, PLAIN] = ['2026-01-05T10:00:00.123456389Z', '2026-01-05T10:00:00.123456389']
+
+  test.each([
+    [ZONED, 'TIMESTAMPTZ', /types = \{'?"?ts"?'?: 'TIMESTAMPTZ'\}\) accepts/],
+    [PLAIN, 'TIMESTAMP', /has nanoseconds.*declare the column's type in the reader, or cast/],
+  ])('such as %s are appended with the remedy of each error', async (text, type, message) => {
+    await using mesh = createLocal({ files: { '/t.csv': `ts\n${text}\n` } })
+    await mesh.execute(`create table t (ts ${type})`)
+    await expect(mesh.execute(`insert into t from '/t.csv'`)).rejects.toThrow(message)
+    await mesh.execute(`insert into t from read_csv('/t.csv', types = {ts: '${type}'})`)
+    await expect(mesh.read.csv('/t.csv').saveAsTable('t', { mode: 'append' })).rejects.toThrow(/nanoseconds/)
+    await mesh.read.csv('/t.csv', { types: { ts: type } }).saveAsTable('t', { mode: 'append' })
+    const asText = `read_csv('/t.csv', types = {ts: 'VARCHAR'})`
+    await expect(mesh.execute(`insert into t from ${asText}`)).rejects.toThrow(/has nanoseconds.*or cast/)
+    await mesh.execute(`insert into t select ts::${type} from ${asText}`)
+    const rdd = mesh.csv('/t.csv', TYPED)
+    await expect(rdd.saveAsTable('t', { mode: 'append' })).rejects.toThrow(/dates: 'date'/)
+    await mesh.csv('/t.csv', { ...TYPED, dates: 'date' }).saveAsTable('t', { mode: 'append' })
+    const stored = mesh.sql('select microsecond(ts)::integer as us from t order by us')
+    expect(await stored.collect()).toEqual(column('us', 123_000, 123_456, 123_456, 123_456))
+  })
+
+  test('are used as times with the remedy of each error', async () => {
+    await using mesh = createLocal({ files: { '/t.csv': `ts\n${ZONED}\n` } })
+    const year = (from: string, options = {}) => {
+      const tables = { rdd: mesh.csv('/t.csv', { ...TYPED, ...options }) }
+      return mesh.sql(`select year(ts)::integer as y from ${from}`, { tables }).collect()
+    }
+    expect(await mesh.read.csv('/t.csv').collect()).toEqual([{ ts: ZONED }])
+    await expect(year(`'/t.csv'`)).rejects.toThrow(/nanoseconds.*'TIMESTAMPTZ'/)
+    await expect(mesh.sql(`from '/t.csv' where ts < '2026-01-05 11:00'`).collect()).rejects.toThrow(
+      /nanoseconds/,
+    )
+    expect(await year(`read_csv('/t.csv', types = {ts: 'TIMESTAMPTZ'})`)).toEqual([{ y: 2026 }])
+    await expect(year('rdd')).rejects.toThrow(/dates: 'date'/)
+    expect(await year('rdd', { dates: 'date' })).toEqual([{ y: 2026 }])
+  })
+})
+
 test('csv() gives strings without types', async () => {
   await using mesh = createLocal({ files: { '/t': 'Sales\nk; v\n; 9,50\n' } })
   expect(await mesh.csv('/t', { header: true }).collect()).toEqual([{ k: '', v: '9,50' }])

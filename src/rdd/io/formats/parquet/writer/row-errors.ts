@@ -68,7 +68,7 @@ function remainderRemedy(
   const toRound = `read it with { dates: 'date' } to round it down to milliseconds`
   return ns % 1_000 === 0
     ? `${declare('TIMESTAMPTZ')} to keep its microseconds, or ${toRound}`
-    : `only SQL keeps nanoseconds: select its epoch_ns() there, or ${toRound}`
+    : `${toRound}. To keep its nanoseconds, read it as text, or select its epoch_ns() in SQL`
 }
 
 /** For the values that database drivers return: numbers as text, and days as local midnight. */
