@@ -320,7 +320,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/sources': [
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
     {
-      csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers tiny-decimals',
+      csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
       parquet:
         'checked-projection joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
       workbook: 'workbook-files',

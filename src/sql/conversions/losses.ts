@@ -87,13 +87,6 @@ export const LOSSES = {
     ways: { ...NOT_STORED, comparison: 'avoid' },
     reasons: { comparison: 'is rounded: give it as a number' },
   },
-  /** '5e-05' → 0.01. DuckDB rounds by the first digit, however far behind the last place it stands. */
-  tinyNumber: {
-    applies: fromText(to => to.kind === 'decimal'),
-    occurs: ({ value, to }) =>
-      `contains(${value}, '-') AND (contains(${value}, 'e') OR contains(${value}, 'E')) AND abs(TRY_CAST(${value} AS DOUBLE)) < 5e-${scaleOf(to) + 1}`,
-    ways: { cast: 'avoid', parseJson: 'avoid' },
-  },
   /** '1e400' → Infinity */
   overflow: {
     applies: fromText(to => to.kind === 'float'),

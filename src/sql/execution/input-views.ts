@@ -24,7 +24,6 @@ import { isSmall, type Staged } from '../sources/files/joined-files.ts'
 import { unknownKey } from '../sources/json/json-keys.ts'
 import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
 import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
-import { withTinyDecimals } from '../sources/csv/tiny-decimals.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
@@ -197,8 +196,7 @@ export class InputViews {
         const isMinor: boolean = !followsPlain && !staging.split && isSmall(scan, staging.file, staging.range)
         const plain: Reading | undefined = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
         followsPlain = plain !== undefined
-        const tiny = withTinyDecimals(staging.path, plain ?? reading, stored)
-        const { options: always } = tiny ?? plain ?? reading
+        const { options: always } = plain ?? reading
         const given = staging.range.start === 0 ? [...always, ...reading.headOptions] : always
         const isOpen =
           !failing.has(kind) &&
@@ -206,12 +204,12 @@ export class InputViews {
           (await hasOpenQuote(staging, reading, given, this.#database))
         if (isOpen) failing.add(kind)
         const options = isOpen ? strictOptions(given) : given
-        const way = `${fitted?.kind ?? index} ${options.length} ${plain === undefined} ${tiny === undefined} ${isAlone || isOpen ? runs.length : ''}`
+        const way = `${fitted?.kind ?? index} ${options.length} ${plain === undefined} ${isAlone || isOpen ? runs.length : ''}`
         if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
           runs.push({
             way,
             where,
-            scan: new CheckedScan(scan, tiny ?? plain ?? reading, options, columns, fitted?.values),
+            scan: new CheckedScan(scan, plain ?? reading, options, columns, fitted?.values),
           })
         runs.at(-1)!.scan.files.push(withDeletedRows(staging, skipped))
       }

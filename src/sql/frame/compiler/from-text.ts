@@ -59,7 +59,6 @@ export function fromText(given: Sql, to: DataType, casting: Casting): Sql | unde
     const cases = losses.map(loss => {
       const when = sql`WHEN ${suffers(loss, text, types)} THEN`
       if (loss === LOSSES.offsetOfInstant) return sql`${when} ${withOffset(text, casting)}`
-      if (loss === LOSSES.tinyNumber) return sql`${when} ${plainCast(sql`0`, to, casting)}`
       if (loss === LOSSES.jsonSyntax)
         return sql`${when} ${withVariable(applied(withNumbersMarked, text), json => fromPart(json, to, casting))}`
       if (cast === 'TRY_CAST') return sql`${when} NULL`
@@ -70,9 +69,9 @@ export function fromText(given: Sql, to: DataType, casting: Casting): Sql | unde
   })
 }
 
-/** A nested type whose times and decimals stay text at first, so that they can be checked. */
+/** A nested type whose times stay text at first, so that they can be checked. */
 export function outlineOf(type: DataType): DataType {
-  return transformType(type, part => (isDateOrTimestamp(part) || part.kind === 'decimal' ? VARCHAR : part))
+  return transformType(type, part => (isDateOrTimestamp(part) ? VARCHAR : part))
 }
 
 /** Outside UTC an offset is refused, because a TIMESTAMP would have either the wrong hour or the wrong `Date`. */

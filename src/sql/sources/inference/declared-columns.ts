@@ -10,13 +10,12 @@ import { classesOf, OTHER, type Classes, type InferredColumn, type TextSample } 
 import { nestedColumns, type Leaf } from './nested-types.ts'
 import { typeFamily } from './type-families.ts'
 import { LOST_OFFSET } from './type-mismatch.ts'
-import { CHANGED, isTiny, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
+import { CHANGED, leafVerdict, matches, parsed, SUSPECT, WHOLE_THOUSANDS } from './value-checks.ts'
 
 /** The part of `ReaderOptions` that bears on declared columns. */
 interface NotationOptions extends NamedNotations {
   declared: { option: string } | undefined
   sampleRows: number
-  dropsMalformed: boolean
 }
 
 /** The class of values that inference would give the same type. Values that cannot be read have the class OTHER. */
@@ -27,8 +26,6 @@ const CONVERTED = 'converted'
 const POINTED = 'pointed'
 /** The class of values of which the type loses a part, such as the offset of a time in a TIMESTAMP. */
 const LOSSY = 'lossy'
-/** The class of decimals such as 5e-05, which DuckDB's reader would round to 0.01. */
-const TINY = 'tiny'
 /** A time that ends in `Z`, an offset or the name of a zone. */
 const ZONED_TIME = /:\d\d[.\d]*\s*(?![AP]M\s*$)(?:[+-]\d|[A-Z])/i
 
@@ -140,10 +137,6 @@ export class DeclaredColumns {
     // A check explains the failure. JSON's true and false convert to numbers, but their text does not.
     const unread = classes.get(OTHER)?.examples
     if (unread !== undefined) return unread.some(text => text !== 'true' && text !== 'false')
-    // In other CSV files, tasks look for tiny numbers beyond the sample: see `withTinyDecimals`.
-    const isUnsearched = marks !== undefined || (this.#options.dropsMalformed && sample.formats !== undefined)
-    if (type.kind === 'decimal' && column.path.length === 0)
-      return classes.has(TINY) || (!sample.isComplete && isUnsearched)
     // DuckDB's reader refuses a date with a zone.
     if (sample.isComplete) return type.kind === 'date' && !isAllPlain(classes)
     return family === 'time' || family === 'integer'
@@ -205,9 +198,7 @@ function classOf(column: InferredColumn, text: string): string {
   const verdict = (isDeclared: boolean): string =>
     leafVerdict({ ...column, kind: 'parsed', isDeclared }, text, value)
   const family = typeFamily(column.type)
-  const tiny = column.type.kind === 'decimal' ? `WHEN ${isTiny(column, text)} THEN '${TINY}'` : ''
-  if (family === 'fraction')
-    return `CASE ${tiny} WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
+  if (family === 'fraction') return `CASE WHEN ${verdict(true)} IS NULL THEN '${PLAIN}' ELSE '${OTHER}' END`
   const isPlain = family === 'integer' ? matches(text, String.raw`0|-?[1-9]\d*`) : `${verdict(false)} IS NULL`
   return (
     `CASE WHEN ${isPlain} THEN '${PLAIN}' WHEN ${matches(text, WHOLE_THOUSANDS)} THEN '${POINTED}' ` +

@@ -1,7 +1,5 @@
 import { containsKind, isScalar, TIMESTAMP, VARCHAR, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { conversionOf } from '../../conversions/conversion.ts'
-import { LOSSES } from '../../conversions/losses.ts'
 import { castOperand, hasCastOperand, ZONE_AFTER_MINUTES } from '../../conversions/time-casts.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
 import type { TypedCheck } from '../../duckdb/typed-plan.ts'
@@ -50,17 +48,12 @@ export function plainText({ marks }: Pick<TypedCheck, 'marks'>, raw: string): st
 }
 
 /** SQL that yields NULL if the text is not valid for the type. */
-export function parsed(
-  check: Pick<TypedCheck, 'type' | 'format' | 'marks' | 'isDeclared'>,
-  raw: string,
-): string {
+export function parsed(check: Pick<TypedCheck, 'type' | 'format' | 'marks'>, raw: string): string {
   const { type, format } = check
   if (!isScalar(type)) return parsedNested(type, raw)
   const operand =
     format === undefined ? castOperand(plainText(check, raw), VARCHAR, type) : parsedBy(format, raw, type)
-  const cast = `TRY_CAST(${operand} AS ${sqlName(type)})`
-  if (type.kind !== 'decimal' || !check.isDeclared) return cast
-  return `(CASE WHEN ${isTiny(check, raw)} THEN 0::${sqlName(type)} ELSE ${cast} END)`
+  return `TRY_CAST(${operand} AS ${sqlName(type)})`
 }
 
 function parsedBy(format: string, raw: string, to: DataType): string {
@@ -95,11 +88,6 @@ export function withCastOperands(
       `${identifier(step.slice(1))} := ${withCastOperands(field(value, step), inner, depth + 1)}`,
   )
   return `CASE WHEN ${value} IS NOT NULL THEN struct_update(${value}, ${fields.join(', ')}) END`
-}
-
-/** The condition that the text of a decimal rounds to 0, which DuckDB may get wrong. */
-export function isTiny(check: Pick<TypedCheck, 'type' | 'marks'>, raw: string): string {
-  return LOSSES.tinyNumber.occurs(conversionOf(plainText(check, raw), VARCHAR, check.type))
 }
 
 /** A list, map or struct in CSV. DuckDB's cast also takes JSON, but not for a map, and reads the `\n` in its strings as `n`. */
