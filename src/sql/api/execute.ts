@@ -4,7 +4,7 @@ import { hasCode } from '../../base/errors.ts'
 import { atCaller } from '../../rdd/call-site.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
 import { ImplicitTxn } from '../delta/write/implicit-txn.ts'
-import { currentFences, withTxn, type TxnOptions } from '../delta/write/write-txn.ts'
+import { currentFences, withTxn, type TxnOptions, type WriteEffect } from '../delta/write/write-txn.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
   ActionContext,
@@ -66,6 +66,11 @@ const DISCARDING: readonly StatementCommand[] = ['DROP TABLE', 'RESTORE', 'TRUNC
 /** Whether a repeated batch would write again. CREATE counts only if it has replaced a table. */
 function needsTxn({ command, version = 0 }: StatementReport): boolean {
   return ROW_WRITES.includes(command) || (command === 'CREATE TABLE' && version > 0)
+}
+
+function effectOf({ command, rowCounts }: StatementReport): WriteEffect {
+  if (command === 'INSERT') return 'keeps'
+  return command === 'UPDATE' || (command === 'MERGE' && !rowCounts?.deleted) ? 'updates' : 'removes'
 }
 
 /** Undefined if the statement writes no rows, like a CREATE TABLE without a query. */
@@ -144,7 +149,7 @@ async function runStatements<Row extends object>(
         write.advance()
         const { path, command, rowCount, skipped } = report
         if (rowCount !== undefined && skipped !== true) txn?.countRows?.(rowCount)
-        if (path !== undefined && needsTxn(report)) implicit.noteWritten(path, rowCount)
+        if (path !== undefined && needsTxn(report)) implicit.noteWritten(path, effectOf(report), rowCount)
         if (path !== undefined && DISCARDING.includes(command)) await warnOfRunningLoops(host, path)
         last = { ...report, ...(rows && { table: rows.table }) }
         if (onResult !== undefined) await writeOrigin.run(undefined, onResult, last)

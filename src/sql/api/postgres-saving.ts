@@ -30,7 +30,7 @@ export async function saveToPostgres(
       return result
     }),
   )
-  implicit.noteWritten(target.name)
+  implicit.noteWritten(target.name, 'removes')
   write.advance()
   return saved
 }

@@ -166,7 +166,7 @@ export async function saveAsTable(
         labels,
       ),
     )
-    if (mode !== 'ignore') implicit.noteWritten(path, saved.rowCount)
+    if (mode !== 'ignore') implicit.noteWritten(path, mode === 'append' ? 'keeps' : 'removes', saved.rowCount)
     if (saved.skipped) return saved
     txn?.countRows?.(saved.rowCount)
     const host = hostOf('OPTIMIZE', 'UTC', { ...options, name: 'autoCompact' })

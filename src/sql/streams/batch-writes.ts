@@ -9,6 +9,7 @@ import {
   openBatches,
   type LentTxn,
   type OpenBatch,
+  type WriteEffect,
   type WriteState,
   type WriteTxn,
 } from '../delta/write/write-txn.ts'
@@ -76,13 +77,13 @@ interface BatchSettings {
   advice: string | undefined
   /** False if a write without the batch's `txn` does no harm. */
   needsTxn: boolean
-  inputs: readonly string[]
+  inputs: OpenBatch['inputs']
 }
 
 /** The writes that carry the `txn` of one batch. Each table takes one. */
 export class BatchWrites implements OpenBatch, Disposable {
   readonly txn: Batch['txn']
-  readonly inputs: ReadonlySet<string>
+  readonly inputs: OpenBatch['inputs']
   /** Undefined until a write has committed. */
   writtenRows: number | undefined
   readonly #jobs: BatchJobs
@@ -97,8 +98,8 @@ export class BatchWrites implements OpenBatch, Disposable {
   readonly #admitted = new Set<string>()
   /** The tables that have refused a second write. */
   readonly #refused = new Set<string>()
-  /** The tables that were written without the `txn`. */
-  readonly #withoutTxn = new Set<string>()
+  /** The tables that were written without the `txn`, and what that did to their rows. */
+  readonly #withoutTxn = new Map<string, ReadonlySet<WriteEffect>>()
   /** The writes that have the `txn` only because they read the batch. */
   readonly #implicit = new WeakSet<WriteTxn>()
   #runningCount = 0
@@ -117,7 +118,7 @@ export class BatchWrites implements OpenBatch, Disposable {
     this.#retry = retry
     this.#advice = advice
     this.#needsTxn = needsTxn
-    this.inputs = new Set(inputs)
+    this.inputs = inputs
     openBatches.set(this.txn.txnAppId, this)
   }
 
@@ -167,10 +168,12 @@ export class BatchWrites implements OpenBatch, Disposable {
     return this.#needsTxn && connection === this.#context.connection
   }
 
-  lendTxn(path: string): LentTxn | undefined {
+  lendTxn(path: string, isAppend: boolean): LentTxn | undefined {
     const { txnAppId: appId, txnVersion: version } = this.txn
-    // A body that first deletes the batch's rows does so in a replay too, and must then insert them again.
-    if (this.#withoutTxn.has(path) || openBatches.get(appId) !== this) return undefined
+    const effects = this.#withoutTxn.get(path)
+    // A body that first deletes rows or resets a total does so in a replay too, and must then add the batch again.
+    if (effects?.has('removes') || (effects?.has('updates') && !isAppend)) return undefined
+    if (openBatches.get(appId) !== this) return undefined
     // An inner loop of `newRows` writes its table many times, and repeats no row.
     if (this.#context.connection.fences.has(path)) return undefined
     const txn = this.#writeTxn({ appId, version })
@@ -183,8 +186,8 @@ export class BatchWrites implements OpenBatch, Disposable {
     return { txn, end }
   }
 
-  noteMissingTxn(path: string): void {
-    this.#withoutTxn.add(path)
+  noteMissingTxn(path: string, effect: WriteEffect): void {
+    this.#withoutTxn.set(path, new Set(this.#withoutTxn.get(path)).add(effect))
     const warned = warnedTables.get(this.#checkpoint) ?? new Set<string>()
     if (warned.has(path) || warned.size === TABLES_MAX) return
     warnedTables.set(this.#checkpoint, warned.add(path))

@@ -36,8 +36,8 @@ export interface BatchEnd extends Omit<Recovery, 'record'> {
 /** A batch that can be read until this is disposed of. */
 export interface OpenedBatch<Content> extends Disposable {
   content: Content
-  /** A write that reads one of these paths gets the batch's `txn`. */
-  inputs?: readonly string[]
+  /** A write that reads each of these, by one of its paths, gets the batch's `txn`. */
+  inputs?: readonly (readonly string[])[]
 }
 
 /** Where the batches of a loop come from: new files, the changes of a table, the rows that one lacks, or offset ranges. */

@@ -8,6 +8,7 @@ import {
   type LentTxn,
   type OpenBatch,
   type TxnOptions,
+  type WriteEffect,
   type WriteState,
   type WriteTxn,
 } from './write-txn.ts'
@@ -71,13 +72,13 @@ export class ImplicitTxn {
   }
 
   /** Call it after a save or statement that a repeated batch would run again. */
-  noteWritten(path: string, rowCount?: number): void {
+  noteWritten(path: string, effect: WriteEffect, rowCount?: number): void {
     const latest = this.#latest
     if (latest?.lent !== undefined) return latest.lent.txn.countRows?.(rowCount ?? 0)
     const isHarmless = rowCount === 0 && latest !== undefined && batchReadBy(latest) !== undefined
     // The loop that fences a table repeats no write to it, even inside the batch of another loop.
     if (isHarmless || this.#connection.fences.has(path)) return
-    for (const batch of this.#batches) batch.noteMissingTxn(path)
+    for (const batch of this.#batches) batch.noteMissingTxn(path, effect)
   }
 }
 
@@ -88,7 +89,7 @@ export async function implicitTxn(
 ): Promise<Txn | undefined> {
   const write = running.getStore()
   if (write === undefined || !ROW_OPERATIONS.has(operation)) return undefined
-  const lent = write.lent ?? batchReadBy(write)?.lendTxn(path)
+  const lent = write.lent ?? wholeBatchReadBy(write)?.lendTxn(path, operation === 'WRITE')
   if (lent === undefined) return undefined
   write.lent = lent
   if ((await lent.txn.admit?.(path, base, signal)) === true) throw new AlreadyWritten()
@@ -97,6 +98,16 @@ export async function implicitTxn(
 
 /** A write that reads two batches belongs to neither. */
 function batchReadBy({ batches, reads }: Write): OpenBatch | undefined {
-  const [only, other] = batches.filter(({ inputs }) => !inputs.isDisjointFrom(reads))
+  const [only, other] = batches.filter(({ inputs }) => inputs.some(paths => isRead(paths, reads)))
   return other === undefined ? only : undefined
+}
+
+/** A table takes one write with the `txn`, and a write of some files may be followed by one of the others. */
+function wholeBatchReadBy(write: Write): OpenBatch | undefined {
+  const batch = batchReadBy(write)
+  return batch?.inputs.every(paths => isRead(paths, write.reads)) ? batch : undefined
+}
+
+function isRead(paths: readonly string[], reads: ReadonlySet<string>): boolean {
+  return paths.some(path => reads.has(path))
 }

@@ -30,15 +30,18 @@ type Call<T> = (txn?: WriteTxn) => Promise<T>
 export interface OpenBatch {
   /** Runs a call of `saveAsTable` or `execute` that has the batch's `txnAppId`. */
   run<T>(txn: Txn, call: Call<T>): Promise<T>
-  /** The paths that a write reads if it reads the batch. */
-  readonly inputs: ReadonlySet<string>
+  /** Its files or its table, each with the paths by which a write may read it. */
+  readonly inputs: readonly (readonly string[])[]
   /** Whether the writes of this connection should have the batch's `txn`. */
   expectsTxn(connection: WriteState): boolean
-  /** For a write that has read the batch. Undefined if skipping that write in a replay could lose rows. */
-  lendTxn(path: string): LentTxn | undefined
+  /** For a write that has read the whole batch. Undefined if skipping that write in a replay could lose rows. */
+  lendTxn(path: string, isAppend: boolean): LentTxn | undefined
   /** Records a write that has committed without the `txn`, and warns once for each table. */
-  noteMissingTxn(path: string): void
+  noteMissingTxn(path: string, effect: WriteEffect): void
 }
+
+/** The most that a write does to the rows that its table had. */
+export type WriteEffect = 'keeps' | 'updates' | 'removes'
 
 /** The `txn` of a batch, in the hands of one write whose call has none. */
 export interface LentTxn {

@@ -82,7 +82,7 @@ class TableChanges<Rows extends Countable> implements StreamSource<{ rows: Rows 
     const group = isReplay ? await this.#replayed(step, head) : this.#planned
     return {
       content: { rows: this.#rowsOf(group, this.#feed) },
-      inputs: [this.origin.name],
+      inputs: [[this.origin.name]],
       [Symbol.dispose]() {},
     }
   }

@@ -126,7 +126,7 @@ export class NewFiles implements StreamSource<Content> {
         paths: files.map(({ path }) => patternOf(path)),
         files: files.map(({ path, sizeBytes }) => ({ path, sizeBytes })),
       },
-      inputs: files.flatMap(({ path }) => [path, patternOf(path)].map(shownPath)),
+      inputs: files.map(({ path }) => [path, patternOf(path)].map(shownPath)),
       [Symbol.dispose]() {
         resolver.guards.delete(guard)
         copies[Symbol.dispose]()

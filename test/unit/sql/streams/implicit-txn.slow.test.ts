@@ -6,9 +6,9 @@ type Body = (mesh: Mesh, paths: string[]) => Promise<unknown>
 
 const APPEND = { mode: 'append' } as const
 
-async function start() {
+async function start(more: Record<string, string> = {}) {
   const warnings: string[] = []
-  const files = { '/in/a[1].jsonl': '{"n":1}\n' }
+  const files = { '/in/a[1].jsonl': '{"n":1}\n', ...more }
   const mesh = createLocal({ files, onWarning: text => warnings.push(text) })
   await mesh.execute('create table t (n bigint)')
   return {
@@ -131,4 +131,69 @@ test('a second write of the batch to one table is refused', async () => {
   }
   await expect(loop.load(twice)).rejects.toThrow('writes /tables/t twice')
   expect(await loop.rows()).toEqual([1])
+})
+
+test.each([
+  'update t set n = 0 where n > 1',
+  'insert into t select 7 where false',
+  'merge into t using (select 7 as n) s on t.n = s.n when matched then update set n = 0',
+])('an append after %s is done once', async first => {
+  await using loop = await start()
+  const body: Body = async (mesh, paths) => {
+    await mesh.execute(first)
+    await insert(mesh, paths)
+  }
+  await loop.load(body, true)
+  await loop.load(body)
+  expect(await loop.rows()).toEqual([1])
+})
+
+test.each([
+  ['update t set n = 0', 'update t set n = t.n + batch.n from batch'],
+  ['merge into t using (select 1) s on true when matched then delete', 'insert into t from batch'],
+])('a body that begins with %s writes its batch again', async (first, second) => {
+  await using loop = await start()
+  await loop.mesh.execute('insert into t values (5)')
+  const body: Body = (mesh, paths) =>
+    mesh.execute(`${first}; ${second}`, { tables: { batch: mesh.read.json(paths) } })
+  await loop.load(body, true)
+  await loop.load(body)
+  expect(await loop.rows()).toEqual([1])
+})
+
+describe.each([
+  ['an RDD', append],
+  ['an INSERT', insert],
+])('in a batch of several files, %s', (_name, write) => {
+  const SECOND = { '/in/b.jsonl': '{"n":2}\n' }
+
+  test('for each file runs with a warning', async () => {
+    await using loop = await start(SECOND)
+    await loop.load(async (mesh, paths) => {
+      for (const path of paths) await write(mesh, [path])
+    })
+    expect(await loop.rows()).toEqual([1, 2])
+    expect(loop.warnings).toEqual([expect.stringContaining('without a txn')])
+  })
+
+  test('of all files is done once, even if one is empty', async () => {
+    await using loop = await start({ ...SECOND, '/in/c.jsonl': '' })
+    await loop.load(write, true)
+    await loop.load(write)
+    expect([await loop.rows(), loop.warnings]).toEqual([[1, 2], []])
+  })
+})
+
+test('a query whose filter skips a file still reads the whole batch', async () => {
+  await using loop = await start({ '/in/b.jsonl': '{"n":2}\n' })
+  const body: Body = (mesh, paths) =>
+    mesh.execute(
+      `insert into t select n from read_json($1, filename = true) where filename = '/in/b.jsonl'`,
+      {
+        values: [paths],
+      },
+    )
+  await loop.load(body, true)
+  await loop.load(body)
+  expect([await loop.rows(), loop.warnings]).toEqual([[2], []])
 })
