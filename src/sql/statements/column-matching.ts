@@ -3,6 +3,9 @@ import type { TableColumn } from '../sources/table-source.ts'
 
 /** Compares the columns of a source with those of a table, for statements that do not say how to match them. */
 
+/** The names of the columns of VALUES, and of a CSV file without a header. They say nothing about the values. */
+const GENERATED_NAME = /^col(?:umn)?\d+$/
+
 /** The columns that the table lacks. */
 export function surplusOf(source: readonly TableColumn[], target: readonly string[]): TableColumn[] {
   const names = new Set(target.map(folded))
@@ -29,7 +32,12 @@ export function goesByName(source: readonly TableColumn[], target: readonly stri
 /** The position of the first column that has the name of another column of the table than the one it goes to, or -1. */
 export function firstMisplaced(source: readonly TableColumn[], target: readonly string[]): number {
   const positions = new Map(target.map((name, at) => [folded(name), at]))
-  return source.findIndex(({ name }, at) => (positions.get(folded(name)) ?? at) !== at)
+  // In any other place, such a name was chosen or moved by the user.
+  const isGenerated = (name: string, at: number): boolean =>
+    GENERATED_NAME.test(name) && Number(name.replace(/\D+/, '')) === at
+  return source.findIndex(
+    ({ name }, at) => (positions.get(folded(name)) ?? at) !== at && !isGenerated(name, at),
+  )
 }
 
 export function positionWarning(table: string, from: string, to: string, remedy: string): string {

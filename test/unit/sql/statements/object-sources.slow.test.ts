@@ -70,6 +70,21 @@ describe('INSERT', () => {
     expect(await contents()).toEqual([SWAPPED, SWAPPED])
   })
 
+  test('generated names do not contradict the positions, unlike chosen ones', async () => {
+    await mesh.files.store.put('/bare.csv', Buffer.from('3,4\n'), {})
+    await mesh.execute(
+      `create table c (col1 int, col2 int); insert into c select * from (values (1, 2));
+       merge into c using (values (5, 6)) s on false when not matched then insert *;
+       create table d (column1 int, column2 int); insert into d from read_csv('/bare.csv', header = false)`,
+    )
+    expect(await mesh.sql('select col1 a, col2 b from c union all from d order by a').collect()).toEqual([
+      { a: 1, b: 2 },
+      { a: 3, b: 4 },
+      { a: 5, b: 6 },
+    ])
+    await expect(mesh.execute('insert into c from (select col2, col1 from c)')).rejects.toThrow('BY NAME')
+  })
+
   test.each([
     ['insert into t by position from s', ROUTE],
     ['insert into t (origin, target) select target, origin from s', ROUTE],
