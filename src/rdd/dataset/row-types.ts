@@ -1,6 +1,7 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
+import { generateFunction } from '../../rows/codec/generated-function.ts'
 import {
   BIGINT,
   BLOB,
@@ -35,7 +36,7 @@ import { isRecord, type Inference } from '../io/formats/schema/row-schema.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { steps } from '../lineage/builders.ts'
 import { hasUnlistedSource, implicitColumns } from '../lineage/implicit-columns.ts'
-import { builtin, type Probe } from '../lineage/lineage.ts'
+import { builtin, user, type LineageFn, type Probe } from '../lineage/lineage.ts'
 import type { ModeOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { StoredFile } from '../plan/stored-file.ts'
@@ -92,10 +93,19 @@ export async function withRowTypes(
   const fns = typed.map(column => builtin('typedFolder', [], column))
   const undeclared =
     columns === undefined ? [] : await undeclaredColumns(dataset, [...Object.keys(columns), ...folders], job)
-  if (undeclared.length > 0) fns.push(builtin('withoutColumns', [], [undeclared]))
+  if (undeclared.length > 0) fns.push(withoutColumns(undeclared))
   if (fns.length === 0) return { dataset, inference }
   const maps = fns.map(fn => ({ op: 'map', fn }) as const)
   return { dataset: derived(dataset, steps(dataset.lineage, operator, maps)), inference }
+}
+
+/** It is sent as source, because a peer of 0.8.0 would lack a new builtin, and a default must work during an upgrade. */
+function withoutColumns(names: readonly string[]): LineageFn {
+  const omitted = names.map((name, at) => `${JSON.stringify(name)}: omitted${at}`)
+  const body = `if (Object.prototype.toString.call(row) !== '[object Object]') return row
+    const { ${omitted.join(', ')}, ...rest } = row
+    return rest`
+  return user(generateFunction(['row'], body, 'withoutColumns'))
 }
 
 /** The implicit columns that are not among the declared ones. */

@@ -18,7 +18,6 @@ import { inferredTypes, lookAtRows } from './schema/row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
 import { packGroups, unpackGroups } from './packed-groups.ts'
 import { parquetBytes, type PlannedParquet } from './parquet/parquet-bytes.ts'
-import { isRecord } from './schema/row-schema.ts'
 import { typedFolder } from './parquet/typed-folder.ts'
 import { lineText } from './plain-text.ts'
 import {
@@ -50,8 +49,6 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   keyPackedByFolder,
   inFolders,
   typedFolder,
-  withoutColumns: (names: readonly string[]) => (row: unknown) =>
-    isRecord(row) ? Object.fromEntries(Object.entries(row).filter(([name]) => !names.includes(name))) : row,
 
   // These infer the columns of a save.
   lookAtRows,
