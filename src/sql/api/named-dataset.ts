@@ -1,11 +1,10 @@
-import type { ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
-import { transformType, withJsNumbers, type DataType } from '../../rows/types/data-type.ts'
 import { NamedResult } from './named-result.ts'
 import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
+import { givenType } from './schema-merging.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import {
   hasNoRows,
@@ -101,16 +100,12 @@ async function encode(
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source?.relation({ runsJobs: true, options })
   const implicit = isInferred ? implicitColumns(dataset.lineage) : []
-  const given = ((await source?.columns()) ?? []).map(({ name, type: stored }) => {
-    const type = isInferred ? withJsNumbers(stored) : stored
-    const kind = rows.open?.get(name)
-    return {
-      name,
-      type: kind === undefined ? type : withoutValues(type, kind),
-      isField: true,
-      ...(implicit.includes(name) && { isImplicit: true }),
-    }
-  })
+  const given = ((await source?.columns()) ?? []).map(column => ({
+    name: column.name,
+    type: givenType(rows, column),
+    isField: true,
+    ...(implicit.includes(column.name) && { isImplicit: true }),
+  }))
   const columns = await withAmbiguities(dataset, given, options)
   const isCsvReader = canReadAsText(dataset.lineage)
   const origins = datasetOrigins(dataset, columns, schema)
@@ -136,14 +131,6 @@ function textReader(
       return source
     },
   }
-}
-
-/** Marks the defaults in a type that was inferred, wholly or in part, from nulls, empty lists and empty objects. */
-function withoutValues(type: DataType, kind: ColumnKind): DataType {
-  if (type.kind === 'list' && typeof kind === 'object')
-    return { ...type, item: withoutValues(type.item, kind?.children.get('item') ?? null) }
-  if (type.kind === 'text') return { ...type, meaning: 'no-values' }
-  return transformType(type, part => (part.kind === 'json' ? { ...part, meaning: 'no-fields' } : part))
 }
 
 function withColumns(

@@ -1,3 +1,4 @@
+import type { ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
 import { withJsNumbers, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Widener } from '../delta/write/wider-types.ts'
 import type { ActionContext, QueryHost, Session } from './query-engine.ts'
@@ -14,9 +15,31 @@ export function mergingFiles<Rows>(open: Opener<Rows>, options: object): Opener<
 }
 
 /** The type of a dataset's column, with the meaning that inference has found. */
-export function givenType({ isInferred, onlyNull }: TypedRows, { name, type }: TypedColumn): DataType {
-  if (type.kind === 'text' && onlyNull.includes(name)) return { ...type, meaning: 'no-values' }
-  return isInferred ? withJsNumbers(type) : type
+export function givenType({ isInferred, open }: TypedRows, { name, type: stored }: TypedColumn): DataType {
+  const type = isInferred ? withJsNumbers(stored) : stored
+  const kind = open?.get(name)
+  return kind === undefined ? type : withoutValues(type, kind)
+}
+
+/** Marks the defaults in a type that was inferred, wholly or in part, from nulls, empty lists and empty objects. */
+function withoutValues(type: DataType, kind: ColumnKind): DataType {
+  if (typeof kind === 'string') return type
+  const part = (name: string, inner: DataType): DataType =>
+    withoutValues(inner, kind?.children.get(name) ?? null)
+  switch (type.kind) {
+    case 'text':
+      return { ...type, meaning: 'no-values' }
+    case 'json':
+      return { ...type, meaning: 'no-fields' }
+    case 'list':
+      return { ...type, item: part('item', type.item) }
+    case 'map':
+      return { ...type, key: part('key', type.key), value: part('value', type.value) }
+    case 'struct':
+      return { ...type, fields: type.fields.map(field => ({ ...field, type: part(field.name, field.type) })) }
+    default:
+      return type
+  }
 }
 
 export function widenerOf(newHost: () => QueryHost): Widener {

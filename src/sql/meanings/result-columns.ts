@@ -2,9 +2,12 @@ import {
   containsKind,
   containsType,
   isJsNumber,
+  isScalar,
   withJsNumbers,
+  type DataType,
   type TypedColumn,
 } from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
 import { lacksValues } from '../delta/write/wider-types.ts'
 import { asDates } from '../duckdb/instants.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -46,7 +49,7 @@ export async function withMeanings(
   return marked.map((column, at) => {
     const lineage = lineages[at]!
     const { value } = lineage
-    let { type } = column
+    let type = withUntypedParts(column.type, lineage)
     if (isZoned && type.kind === 'timestamptz' && passesDates(value, parameters)) type = asDates(column).type
     if (readsNumbers) type = withJsNumbers(type)
     if ((type.kind === 'text' || type.kind === 'json') && hasNoValues(lineage))
@@ -76,6 +79,12 @@ function passesImplicit({ name, value, expandedTable }: Column, tables: TableSch
         tables.get(source.table)![source.index]!.isImplicit,
     )
   )
+}
+
+/** A list, map or struct that is passed on keeps the marks of its parts without values. */
+function withUntypedParts(type: DataType, { value: [only, other] }: Column): DataType {
+  if (isScalar(type) || only?.how !== 'passed' || only.type === undefined || other !== undefined) return type
+  return containsType(only.type, lacksValues) && isSameType(only.type, type) ? only.type : type
 }
 
 /** A column that the query names stays a VARCHAR, as the manual promises. */

@@ -1,8 +1,9 @@
+import { isDeepStrictEqual } from 'node:util'
 import { fieldNamed, holdsText, INSTANT_MARK, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { statisticsOf } from '../read/statistics.ts'
 import { withFields, type GivenColumn, type TableSchema } from './table-layout.ts'
-import { DECLARED_TYPE } from './table-schema.ts'
+import { DECLARED_TYPE, UNTYPED_PART } from './table-schema.ts'
 import { UNTYPED_MARK } from './wider-types.ts'
 
 /**
@@ -25,8 +26,18 @@ export function withKeptTypes(
       ([key]) => key === INSTANT_MARK || key === DECLARED_TYPE,
     )
     const type = DECLARED_TYPE in before.metadata ? before.type : keptType(before.type, field.type)
-    return { name: field.name, type, nullable, metadata: Object.fromEntries(marks) }
+    return {
+      name: field.name,
+      type,
+      nullable,
+      metadata: { ...partMark(field, type), ...Object.fromEntries(marks) },
+    }
   })
+}
+
+/** A type that stays in place of a default is final. */
+function partMark({ type, metadata }: Field, kept: DeltaType): Field['metadata'] {
+  return UNTYPED_PART in metadata && isDeepStrictEqual(type, kept) ? { [UNTYPED_PART]: true } : {}
 }
 
 /** A column that had only nulls became VARCHAR for lack of a better type. */
@@ -50,7 +61,9 @@ function keptType(stored: DeltaType, given: DeltaType): DeltaType {
   if (stored.type !== 'struct' || given.type !== 'struct') return stored
   const fields = given.fields.map(field => {
     const before = fieldNamed(stored.fields, field.name)
-    return before ? { ...field, type: keptPart(before.type, field.type), nullable: before.nullable } : field
+    if (before === undefined) return field
+    const type = keptPart(before.type, field.type)
+    return { ...field, type, nullable: before.nullable, metadata: partMark(field, type) }
   })
   return { ...stored, fields }
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Destination } from '../../../rdd/plan/destination.ts'
-import { containsKind, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
+import { containsKind, isScalar, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { deltaName } from '../../../rows/types/delta-types.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
@@ -11,6 +11,12 @@ import { withNestedZones } from '../../duckdb/instants.ts'
 
 /** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
 export const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
+
+/**
+ * The metadata key of a struct's field, or of a column of lists or maps, in which a type is only a default because
+ * inference saw no value for it. It does not concern the fields of structs further down.
+ */
+export const UNTYPED_PART = 'shoal.untypedPart'
 
 /** What the tasks of a loop of `newRows` check their results against. */
 export interface CheckedTable extends Omit<Destination, 'errors'> {
@@ -36,8 +42,16 @@ function structFields(members: readonly TypedColumn[], column?: string): Field[]
     if (other !== undefined)
       throw sqlInvalid(`the names "${other}" and "${name}" differ only in case, which a table does not allow`)
     names.set(name.toLowerCase(), name)
-    return { name, type: deltaTypeOf(type, column ?? name), nullable: true, metadata: {} }
+    const isNested = column !== undefined || !isScalar(type)
+    const metadata = isNested && endsWithoutValues(type) ? { [UNTYPED_PART]: true } : {}
+    return { name, type: deltaTypeOf(type, column ?? name), nullable: true, metadata }
   })
+}
+
+function endsWithoutValues(type: DataType): boolean {
+  if (type.kind === 'list') return endsWithoutValues(type.item)
+  if (type.kind === 'map') return endsWithoutValues(type.key) || endsWithoutValues(type.value)
+  return type.kind === 'text' && type.meaning === 'no-values'
 }
 
 export function deltaTypeOf(type: DataType, column: string): DeltaType {

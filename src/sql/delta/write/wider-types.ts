@@ -16,10 +16,11 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { deltaName, wholeDigitsOf, type DeltaScalar } from '../../../rows/types/delta-types.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
-import { dataTypeOf, fieldNamed, holdsText } from '../log/schema.ts'
+import { dataTypeOf, fieldNamed, fieldsByPath, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { isWidening } from '../log/widening.ts'
-import type { NewType } from './type-paths.ts'
+import { schemaFor, UNTYPED_PART } from './table-schema.ts'
+import type { NewType, TypePath } from './type-paths.ts'
 
 /**
  * The first types of untyped columns, and the wider ones that `mergeSchema` needs. An attempt that finds a column too narrow throws `NarrowTable`. The
@@ -39,6 +40,8 @@ export interface Widening {
   wider: readonly NewType[]
   /** The types for columns with the `UNTYPED_MARK`, if these still hold only NULL. */
   first: readonly TypedColumn[]
+  /** The same for nested values with the mark `UNTYPED_PART`. */
+  parts?: readonly NewType[]
 }
 
 /** @returns the version that it has committed, if any */
@@ -74,21 +77,61 @@ export async function withWidening<T>(
 export function checkTyped(table: Snapshot, columns: readonly TypedColumn[]): void {
   const first = columns.flatMap(({ name, type }) => {
     const field = fieldNamed(table.fields, name)
-    const isUntyped = field?.metadata[UNTYPED_MARK] === true && holdsText(field.type)
-    return isUntyped && isBetterThanText(type) ? [{ name: field.name, type }] : []
+    const isOpen = field?.metadata[UNTYPED_MARK] === true && holdsText(field.type)
+    return isOpen && isBetterThanText(type) ? [{ name: field.name, type }] : []
   })
-  if (first.length > 0) throw new NarrowTable({ table, wider: [], first })
+  const parts = columns.flatMap(({ name, type }) => {
+    const field = fieldNamed(table.fields, name)
+    if (field === undefined || !hasUntypedParts(field) || containsType(type, isUnstorable)) return []
+    return firstParts(field.type, schemaFor([{ name, type }])[0]!.type, [field.name], isMarked(field))
+  })
+  if (first.length + parts.length > 0) throw new NarrowTable({ table, wider: [], first, parts })
+}
+
+/** @param isOpen The nearest field around `stored` has the mark. */
+function firstParts(stored: DeltaType, given: DeltaType, path: TypePath, isOpen: boolean): NewType[] {
+  if (typeof stored === 'string')
+    return isOpen && mayBeDefault(stored) && given !== stored ? [{ path, type: given }] : []
+  if (typeof given === 'string') return []
+  if (stored.type === 'array' && given.type === 'array')
+    return firstParts(stored.elementType, given.elementType, [...path, 'element'], isOpen)
+  if (stored.type === 'map' && given.type === 'map')
+    return (['key', 'value'] as const).flatMap(part =>
+      firstParts(stored[`${part}Type`], given[`${part}Type`], [...path, part], isOpen),
+    )
+  if (stored.type !== 'struct' || given.type !== 'struct') return []
+  return stored.fields.flatMap(field => {
+    const member = fieldNamed(given.fields, field.name)
+    return member ? firstParts(field.type, member.type, [...path, field.name], isMarked(field)) : []
+  })
+}
+
+/** The types that a nested part gets for lack of a value: from inference, or from a NULL literal. */
+export function mayBeDefault(type: DeltaType): boolean {
+  return holdsText(type) || mayBeNull(dataTypeOf(type))
+}
+
+function isMarked({ metadata }: Field): boolean {
+  return metadata[UNTYPED_PART] === true
+}
+
+function hasUntypedParts(field: Field): boolean {
+  return isMarked(field) || fieldsByPath(field.type).some(([, inner]) => isMarked(inner))
 }
 
 /** The columns of a table that keep their type whatever a write brings. None if there is no table. */
 export function typedColumns(table: Snapshot | undefined): TypedColumn[] {
   return (table?.fields ?? [])
-    .filter(({ metadata }) => metadata[UNTYPED_MARK] !== true)
+    .filter(field => !isUntyped(field))
     .map(({ name, type }) => ({ name, type: dataTypeOf(type) }))
 }
 
 export function hasUntypedColumns(table: Snapshot | undefined): boolean {
-  return table?.fields.some(({ metadata }) => metadata[UNTYPED_MARK] === true) === true
+  return table?.fields.some(isUntyped) === true
+}
+
+function isUntyped(field: Field): boolean {
+  return field.metadata[UNTYPED_MARK] === true || hasUntypedParts(field)
 }
 
 /** A NULL literal is described as INTEGER, so only the written values show whether a column has that type. */

@@ -1,16 +1,25 @@
 import { isDeepStrictEqual } from 'node:util'
 import { hasCode } from '../../../base/errors.ts'
 import { transformType } from '../../../rows/types/data-type.ts'
-import { columnOfField, duckTypeOf, INSTANT_MARK, zonedField, type Field } from '../../delta/log/schema.ts'
+import {
+  columnOfField,
+  duckTypeOf,
+  fieldsByPath,
+  INSTANT_MARK,
+  zonedField,
+  type DeltaType,
+  type Field,
+} from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { isWidening } from '../../delta/log/widening.ts'
 import { checkedCast, type CastOptions } from '../../delta/write/checked-cast.ts'
 import { newSchema, schemaOf, withFields } from '../../delta/write/table-layout.ts'
+import { typesIn, UNTYPED_PART } from '../../delta/write/table-schema.ts'
 import { Transaction, type WriteContext } from '../../delta/write/transaction.ts'
-import { alterStatement, withNewTypes, type TypePath } from '../../delta/write/type-paths.ts'
-import { UNTYPED_MARK, type Widening } from '../../delta/write/wider-types.ts'
+import { alterStatement, withNewTypes, type NewType, type TypePath } from '../../delta/write/type-paths.ts'
+import { mayBeDefault, UNTYPED_MARK, type Widening } from '../../delta/write/wider-types.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
 import { generated } from '../script.ts'
 import { Pins } from '../select/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
@@ -99,7 +108,7 @@ export async function commitTypes(
 /** Gives a table the types that a write needs. @throws SQL_FAILED if a stored value would change; WRITE_CONFLICT */
 export async function widenTable(
   context: QueryContext,
-  { table, wider, first }: Widening,
+  { table, wider, first, parts = [] }: Widening,
 ): Promise<number | undefined> {
   const stored = { table, alias: 'stored', position: 0 }
   // Only a BIGINT that becomes a DOUBLE can fail.
@@ -110,10 +119,11 @@ export async function widenTable(
     return isDeepStrictEqual(field, before) ? [] : [{ field, value: exactValue(before, field, advise) }]
   })
   const typed = first.length === 0 ? [] : await firstTypes(context, stored, first)
+  const nested = parts.length === 0 ? [] : await firstPartTypes(context, stored, parts)
   // Numbers that become text for the sake of a code are other values to a reader of changes.
   const keepsValues = table.fields.every(field => isWidening(field.type, withNewTypes(field, wider).type))
   try {
-    return await commitTypes(context, stored, [...widened, ...typed], keepsValues)
+    return await commitTypes(context, stored, [...widened, ...typed, ...nested], keepsValues)
   } catch (error) {
     // Several appends may race to give a column its first type. The next attempt sees who has won.
     if (!hasCode(error, 'WRITE_CONFLICT') || (wider.length > 0 && table.files.size > 0)) throw error
@@ -137,4 +147,45 @@ async function firstTypes(
     const field = { ...before, type: typed.type, metadata: { ...metadata, ...typed.metadata } }
     return { field, value: `NULL::${duckTypeOf(field.type)}` }
   })
+}
+
+/** The same for nested values. A part that takes a type keeps its mark only while that may be a default again. */
+async function firstPartTypes(
+  context: QueryContext,
+  stored: StoredRows,
+  parts: readonly NewType[],
+): Promise<ColumnChange[]> {
+  const columns = stored.table.fields.filter(({ name }) => parts.some(({ path }) => path[0] === name))
+  const items = parts.map(({ path: [name, ...steps] }, at) => {
+    const { type } = columns.find(column => column.name === name)!
+    return `count(*) FILTER (${hasValueAt(identifier(name!), type, steps)}) AS __count${at}`
+  })
+  const [row = {}] = await selectStored(context, stored, { items }, query => query.rows())
+  const counts = Object.values(row)
+  const empty = parts.filter((_, at) => Number(counts[at]) === 0)
+  const final = parts.filter(part => !empty.includes(part) || !typesIn(part.type).some(mayBeDefault))
+  return columns.map(before => {
+    const field = structuredClone(before)
+    const marked = fieldsByPath({ type: 'struct', fields: [field] })
+    for (const { path } of final) {
+      const nearest = marked.findLast(([own]) => own.every((step, at) => step === path[at]))
+      delete nearest?.[1].metadata[UNTYPED_PART]
+    }
+    if (!empty.some(({ path }) => path[0] === field.name)) return { field }
+    const typed = withNewTypes(field, empty)
+    return { field: typed, value: `${identifier(field.name)}::${duckTypeOf(typed.type)}` }
+  })
+}
+
+/** SQL that is true if a value has anything but NULL at the end of these steps. */
+function hasValueAt(value: string, type: DeltaType, [step, ...rest]: TypePath): string {
+  if (step === undefined || typeof type === 'string') return `${value} IS NOT NULL`
+  if (type.type === 'struct') {
+    const field = type.fields.find(({ name }) => name === step)!
+    return hasValueAt(`struct_extract(${value}, ${literal(step)})`, field.type, rest)
+  }
+  const list = type.type === 'array' ? value : `map_${step}s(${value})`
+  const inner = type.type === 'array' ? type.elementType : step === 'key' ? type.keyType : type.valueType
+  const item = `__item${rest.length}`
+  return `len(list_filter(${list}, lambda ${item}: ${hasValueAt(item, inner, rest)})) > 0`
 }

@@ -90,3 +90,72 @@ test('objects still fill a MAP, and add fields to a struct with mergeSchema', as
     { a: null, b: 2 },
   ])
 })
+
+describe('a nested part without values', () => {
+  const EMPTY = { tags: [], o: { a: null, s: 'x' }, items: [{ n: null }], later: [] }
+  const FULL = { tags: [9, 10], o: { a: 5, s: 'y' }, items: [{ n: true }], later: [{ at: new Date(5) }] }
+  const run = (sql: string, value: unknown) => mesh.execute(sql, { tables: { rows: rowsOf([value]) } })
+  const second = (value: unknown) => mesh.parallelize([{ id: 1, v: value }])
+  afterEach(() => mesh.execute('drop table parts'))
+
+  test.each<[string, (value: unknown) => Promise<unknown>]>([
+    ['a save', value => rowsOf([value]).saveAsTable('parts')],
+    ['a DataFrame', value => rowsOf([value]).toDF().saveAsTable('parts')],
+    ['CREATE TABLE', value => run('create table parts as select id, v from rows', value)],
+  ])('of %s takes its first type', async (_, create) => {
+    await create(EMPTY)
+    await second(FULL).saveAsTable('parts', APPEND)
+    expect(await stored('parts')).toEqual([EMPTY, FULL])
+  })
+
+  test.each([
+    'insert into parts select 1, v from rows',
+    'merge into parts using (select 1 as id, v from rows) s on false when not matched then insert *',
+  ])('takes it from %s', async statement => {
+    await rowsOf([EMPTY]).saveAsTable('parts')
+    await run(statement, FULL)
+    expect(await stored('parts')).toEqual([EMPTY, FULL])
+  })
+
+  test('takes it as a whole column, and after an overwrite, an empty append and a NULL literal', async () => {
+    await rowsOf([[]]).saveAsTable('parts')
+    await rowsOf([[]]).saveAsTable('parts', { mode: 'overwrite' })
+    await mesh.execute('insert into parts values (0, []::int[])')
+    await rowsOf([[]]).saveAsTable('parts', APPEND)
+    await second([1.5]).saveAsTable('parts', APPEND)
+    await rowsOf([[]]).saveAsTable('parts', APPEND)
+    expect(await stored('parts')).toEqual([[], [], [], [], [1.5]])
+  })
+
+  test('takes it in a map, and in a field that mergeSchema has added', async () => {
+    await rowsOf([{ a: 1 }]).saveAsTable('parts')
+    await rowsOf([{ b: null, m: new Map() }]).saveAsTable('parts', { ...APPEND, mergeSchema: true })
+    await second({ b: 2, m: new Map([['k', 3]]) }).saveAsTable('parts', APPEND)
+    expect((await stored('parts')).at(-1)).toEqual({ a: null, b: 2, m: { k: 3 } })
+  })
+
+  test.each([
+    ['has got text', {}, ['a']],
+    ['is declared', { types: { v: 'VARCHAR[]' } }, []],
+  ])('stays text if it %s', async (_, options, earlier) => {
+    await rowsOf([[]]).saveAsTable('parts', options)
+    await rowsOf([earlier]).saveAsTable('parts', APPEND)
+    await second([9]).saveAsTable('parts', APPEND)
+    expect((await stored('parts')).at(-1)).toEqual(['9'])
+    expect(warnings.splice(0)).toHaveLength(1)
+  })
+
+  test('does not stop a reader of changes when it takes a type', async () => {
+    await rowsOf([[]]).saveAsTable('parts')
+    const seen: unknown[] = []
+    const follow = async () => {
+      for await (const { rows } of mesh.tableChanges('parts', { checkpoint: 'parts' }))
+        seen.push(...(await rows.orderBy('id').collect()).map(({ v }) => v))
+    }
+    await follow()
+    await rowsOf([[]]).saveAsTable('parts', APPEND)
+    await second([9]).saveAsTable('parts', APPEND)
+    await follow()
+    expect(seen).toEqual([[], [], [9]])
+  })
+})
