@@ -33,7 +33,7 @@ export function constant(value: number | string): Expression {
 }
 
 /** A cast of a string literal. @param type Must have no type parameters. */
-export function typed(text: string, type: string): Expression {
+export function typed(text: string, type: string): ExpressionOf<'CAST'> {
   return {
     class: 'CAST',
     type: 'OPERATOR_CAST',

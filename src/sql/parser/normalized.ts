@@ -1,3 +1,4 @@
+import { constantText, showsWidth } from './constant-text.ts'
 import { caseWhen, derivedTable, functionCall, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import {
   copied,
@@ -58,6 +59,9 @@ function plainForm(expression: Expression): Expression | undefined {
     const { type, value } = expression.value
     // DuckDB prints 1e9 as the cast of a decimal.
     if (type.id === 'DOUBLE') return typed(JSON.stringify(value), 'DOUBLE')
+    // It prints 1. and 00.5 as casts too.
+    if (type.id === 'DECIMAL' && !showsWidth(expression.value))
+      return { ...typed(constantText(expression.value), 'DECIMAL'), cast_type: type }
     return type.id === 'BOOLEAN' ? typed(value === true ? 't' : 'f', 'BOOLEAN') : undefined
   }
   if (expression.class !== 'FUNCTION') return undefined

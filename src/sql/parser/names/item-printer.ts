@@ -1,11 +1,12 @@
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { caseWhen, constant, constantValue, fieldsOf, itemName, parameterOf } from '../nodes.ts'
+import { constantText } from '../constant-text.ts'
 import { OPPOSITES } from '../normalized.ts'
 import { argumentsAt, isSign, isWord } from '../tokens.ts'
 import type { ComparisonType, Expression, ExpressionOf, FunctionCall, WindowCall } from '../tree.ts'
 import { quotedIfNeeded } from './keywords.ts'
 import { clauseText, listText, orderText, queryText, type ExpressionPrinter } from './query-text.ts'
-import { itemId, constantText, typeText } from './value-text.ts'
+import { itemId, typeText } from './value-text.ts'
 import type { WrittenText } from './written-text.ts'
 
 /**

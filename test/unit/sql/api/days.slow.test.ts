@@ -180,14 +180,14 @@ test('a query that runs as written is refused until it states what its Dates mea
   allowFallback('does not print')
   await using db = await open('Europe/Berlin')
   const found = (value: string, given = SECOND) =>
-    db.column(`select 1. * n from t where day = ${value}`, { values: [given] })
+    db.column(`select 1 operator(main.*) n from t where day = ${value}`, { values: [given] })
   await expect(found('$1')).rejects.toThrow(`write ($1 AT TIME ZONE 'UTC')::DATE for the day`)
   expect(await found(`($1 AT TIME ZONE 'UTC')::DATE`)).toEqual([2])
   expect(await found('$1::TIMESTAMPTZ')).toEqual([])
   expect(await found('$1', new Date(SECOND.getTime() + 1))).toEqual([])
 
   const joined = (value: string, seen: Date) =>
-    db.column(`select 1. * n from t, e where day = ${value}`, {
+    db.column(`select 1 operator(main.*) n from t, e where day = ${value}`, {
       tables: { e: db.mesh.parallelize([{ seen }]) },
     })
   await expect(joined('seen', SECOND)).rejects.toThrow('"seen" has Dates at midnight UTC')

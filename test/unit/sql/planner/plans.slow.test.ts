@@ -271,7 +271,7 @@ test.each([
   ['rows around it', `select (select sum(units)) from sales`],
   ['cannot be shuffled', `select [id::hugeint << 100] as l from sales order by id limit 2`],
   ['cannot be shuffled', `select len(list((shop, item))) as n, mad(id) from sales where weight < 1e400`],
-  ['does not print', `select 1. * sum(units) as n from sales`],
+  ['does not print', `select 1 operator(main.*) sum(units) as n from sales`],
   ['PIVOT', `pivot sales on shop in (select 1) using sum(units) group by item order by item`],
 ])('a query runs in a single task, and explain() gives the reason: %s', async (reason, sql) => {
   allowFallback(reason)
