@@ -29,19 +29,6 @@ const UDF_NUMBERS: Gate = {
     ),
 }
 
-/** A peer of 0.8.0 lacks the function that removes the folder columns which a save does not declare. */
-const WITHOUT_COLUMNS: Gate = {
-  since: 8,
-  isInPlan: ({ nodes }) =>
-    nodes.some(
-      node =>
-        node.op === 'steps' &&
-        node.steps.some(
-          step => step.op === 'map' && step.fn.kind === 'builtin' && step.fn.name === 'withoutColumns',
-        ),
-    ),
-}
-
 /** A peer of 0.8.0 ignores the program's fields of a module's constant, and the copies of files with absolute paths. */
 export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => modules?.needsFields === true }
 
@@ -49,11 +36,4 @@ export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => module
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = [
-  DUCKDB_2,
-  CACHED_UPDATES,
-  CSV_INFERENCE,
-  UDF_NUMBERS,
-  WITHOUT_COLUMNS,
-  PROGRAM_STATE,
-]
+export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES, CSV_INFERENCE, UDF_NUMBERS, PROGRAM_STATE]
