@@ -126,7 +126,7 @@ function classesBehind(root: FrozenNode, action: Action): Set<string> {
     ...nodes.flatMap(({ classes = [] }) => [...classes]),
     ...closures.flatMap(({ bytes }) => registeredClassesOf(bytes)),
     ...closures.flatMap(({ handles }) =>
-      handles.flatMap(each => (each instanceof Broadcast ? each.classes : [])),
+      handles.flatMap(each => (each instanceof Broadcast ? Broadcast.classesOf(each) : [])),
     ),
   ])
 }

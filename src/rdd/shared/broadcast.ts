@@ -43,8 +43,7 @@ export class Broadcast<T> extends SharedHandle {
   readonly id: string
   /** The size of the serialized value. */
   readonly sizeBytes: number
-  /** @internal The ids of the registered classes that the value uses. */
-  readonly classes: readonly string[]
+  readonly #classes: readonly string[]
   readonly #owner: BroadcastOwner
   readonly #ref: BroadcastRef
   readonly #isPlain: boolean
@@ -67,7 +66,7 @@ export class Broadcast<T> extends SharedHandle {
     const { id, value, bytes, owner } = options
     this.id = id
     this.sizeBytes = bytes.byteLength
-    this.classes = options.classes ?? []
+    this.#classes = options.classes ?? []
     this.#owner = owner
     this.#isPlain = options.isPlain ?? false
     this.#functions = options.functions ?? []
@@ -103,6 +102,11 @@ export class Broadcast<T> extends SharedHandle {
     this.#value = undefined
     this.#functions = []
     this.#owner.drop(this.#ref, this.#generation, true)
+  }
+
+  /** The ids of the registered classes that the value uses. @internal */
+  static classesOf(broadcast: Broadcast<unknown>): readonly string[] {
+    return broadcast.#classes
   }
 
   /** Undefined when it is destroyed. @internal */

@@ -16,8 +16,12 @@ import type { OperandTypes } from './operand-types.ts'
 /** The parts of a query in which DuckDB gives several numbers a common type that may not hold them all. */
 
 /** These combine or compare their arguments, or the items of those that are lists. */
-const COMBINING =
-  /^(?:OPERATOR_COALESCE|ARRAY_CONSTRUCTOR|greatest|least|if|contains|\|\||(?:list|array)_(?:value|pack|append|prepend|push_back|push_front|concat|cat|contains|has|has_any|has_all|position|indexof|intersect))$/
+const COMBINING = new Set([
+  ...'OPERATOR_COALESCE ARRAY_CONSTRUCTOR greatest least if contains ||'.split(' '),
+  ...'value pack append prepend push_back push_front concat cat contains has has_any has_all position indexof intersect'
+    .split(' ')
+    .flatMap(name => [`list_${name}`, `array_${name}`]),
+])
 
 /**
  * The groups of values that get one type in a part.
@@ -55,7 +59,7 @@ export async function combinedIn(
 }
 
 function operandsOf(site: Expression, types: OperandTypes): Expression[][] {
-  if (COMBINING.test(operationName(site))) return [argumentsOf(site)]
+  if (COMBINING.has(operationName(site))) return [argumentsOf(site)]
   if (site.class === 'CASE') return groupsIn(site)
   if (!site.type.startsWith('COMPARE_')) return []
   // DuckDB compares plain decimals with all their places, but not those in rows and lists.

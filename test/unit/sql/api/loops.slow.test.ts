@@ -111,9 +111,11 @@ test.each([
 
 test('a query that unites a query with itself is appended to a table', async () => {
   const state = await looped(points(), t => mesh.sql('from t union from t', { tables: { t } }))
-  await mesh.execute('create table texts (id bigint, x varchar)')
+  await mesh.execute('create table texts (id varchar, x double)')
   await state.saveAsTable('texts', { mode: 'append' })
-  expect(sorted(await mesh.table('texts').collect())).toEqual(ROWS.map(({ id, x }) => ({ id, x: String(x) })))
+  expect(await mesh.sql('from texts order by id').collect()).toEqual(
+    ROWS.map(({ id, x }) => ({ id: String(id), x })),
+  )
 })
 
 test('a query reads two queries that read the same one', async () => {

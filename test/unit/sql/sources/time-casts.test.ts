@@ -79,14 +79,18 @@ test.each([
 
 describe('inference', () => {
   test.each([
-    ['2024-01-02T03:04Z', 'TIMESTAMP WITH TIME ZONE 2024-01-02 03:04:00+00'],
-    ['2024-01-02 03:04+02', 'TIMESTAMP WITH TIME ZONE 2024-01-02 01:04:00+00'],
-    ['2024-01-02 03:04 PM', 'TIMESTAMP 2024-01-02 15:04:00'],
-    ['2024-01-02 03:04 EST', 'VARCHAR 2024-01-02 03:04 EST'],
-  ])('reads %s in CSV as %s, and leaves it a text in JSON', async (text, value) => {
+    ['2024-01-02T03:04Z', 'TIMESTAMP WITH TIME ZONE 2024-01-02 03:04:00+00', 'VARCHAR 2024-01-02T03:04Z'],
+    [
+      '2024-01-02 03:04+02',
+      'TIMESTAMP WITH TIME ZONE 2024-01-02 01:04:00+00',
+      'TIMESTAMP 2024-01-02 01:04:00',
+    ],
+    ['2024-01-02 03:04 PM', 'TIMESTAMP 2024-01-02 15:04:00', 'TIMESTAMP 2024-01-02 15:04:00'],
+    ['2024-01-02 03:04 EST', 'VARCHAR 2024-01-02 03:04 EST', 'VARCHAR 2024-01-02 03:04 EST'],
+  ])('reads %s in CSV as %s, and in JSON as %s', async (text, value, inJson) => {
     const files = { '/t.csv': csv(text), '/t.json': json(text) }
     expect(await read(files, `'/t.csv'`)).toEqual([value])
-    expect(await read(files, `'/t.json'`)).toEqual([`VARCHAR ${text}`])
+    expect(await read(files, `'/t.json'`)).toEqual([inJson])
   })
 
   test('does not drop the offset of a time beyond the sample', async () => {
@@ -121,8 +125,8 @@ describe('nanoseconds', () => {
       }),
     )
 
-  test('of instants in Parquet are cut', async () => {
-    expect(await read({ '/t': parquet(true) }, `read_parquet('/t')`)).toEqual([
+  test('of instants in Parquet are cut on request', async () => {
+    expect(await read({ '/t': parquet(true) }, `read_parquet('/t', truncate_nanoseconds = true)`)).toEqual([
       `TIMESTAMP WITH TIME ZONE ${LAST_MICROSECOND}+00`,
       'TIMESTAMP WITH TIME ZONE 1969-12-31 23:59:59.999999+00',
     ])

@@ -255,14 +255,14 @@ describe.each([1, 4])('a loop of newRows with %i workers', workers => {
     expect(await stored('id is not null')).toEqual(ALL)
   })
 
-  it('warns when the text that was odd beside lists is parsed on the next run', async () => {
+  it('does not split the text that was odd beside lists on the next run', async () => {
     await create('id bigint, tags text[]')
     const answer = oddly({ tags: '[see above, sorry]' }, { tags: ['a'] })
     await run(answer, saving())
     expect([await stored(), warnings]).toEqual([SOUND, []])
-    await run(answer, saving())
-    expect(await stored('len(tags) = 2')).toEqual([ODD])
-    expect(warnings).toEqual([expect.stringMatching(/"tags".*are parsed/)])
+    const { error } = await run(answer, saving())
+    expect(error.message).toMatch(/"tags".*not JSON/)
+    expect(await stored()).toEqual(SOUND)
   })
 
   it('stores a retry that is sound', async () => {
