@@ -63,10 +63,12 @@ export class CommonNumbers {
     for (const [site, scope] of inBindOrder(tree, tree)) {
       if (links.has(site)) continue
       const isOperation = site.type === 'SET_OPERATION_NODE'
+      // INTERSECT and EXCEPT compare, and the decimal 0.1 equals that FLOAT only as a FLOAT.
+      const isUnion = isOperation && site.setop_type.startsWith('UNION')
       const casts: Cast[] = []
       for (const group of await combinedIn(site, scope, this.#types, values => this.#mayLosePlaces(values)))
-        if (this.#mayLosePlaces(group) || (isOperation && this.#mayLoseDigits(group)))
-          casts.push(...(await this.#castsOf(group, scope, isOperation)))
+        if (this.#mayLosePlaces(group) || (isUnion && this.#mayLoseDigits(group)))
+          casts.push(...(await this.#castsOf(group, scope, isUnion)))
       if (casts.length === 0) continue
       if (isOfFormerView(isOperation ? site : scope)) {
         const warning = `a view of an earlier release rounds numbers for which it needs ${sqlName(casts[0]![1])}`

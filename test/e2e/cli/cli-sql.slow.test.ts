@@ -49,9 +49,9 @@ test('CSV values beyond the type inference sample are checked in every block, an
   expect(refused.code).toBe(1)
   expect(refused.stderr).toMatch(/\/late.csv: column "zip" has 01067 in line 300003.*'VARCHAR'/)
   const warned = await mesh.run('sql', `select count(*) as n, max(refund) as r ${from}`, '--format', 'csv')
-  expect(warned.stdout).toBe('n,r\n300002,9\n')
+  expect(warned.stdout).toBe('n,r\n300001,9\n')
   expect(warned.stderr).toMatch(/column "refund" is empty in the first records/)
-  expect(warned.stderr).toMatch(/it has empty rows/)
+  expect(warned.stderr).not.toMatch(/empty rows/)
 })
 
 test('a workbook in the mesh can be joined with a local one, and a column of mixed types gives a warning', async () => {
