@@ -70,29 +70,24 @@ test('column names such as __proto__ or code fragments are read literally', asyn
   )
 })
 
-test.each(['parquet', 'sql'])(
-  '%s() rounds times down, and warns once of each column that loses digits',
-  async reader => {
-    const time = `'1969-12-31 23:59:59.9985'`
-    await using mesh = await meshWith(
-      `select ${time}::timestamp micros, ${time}::timestamp_ns nanos, [{t: ${time}::timestamptz}] nested,
+test.each(['parquet', 'sql'])('%s() rounds times down to the milliseconds of a Date', async reader => {
+  const time = `'1969-12-31 23:59:59.9985'`
+  await using mesh = await meshWith(
+    `select ${time}::timestamp micros, ${time}::timestamp_ns nanos, [{t: ${time}::timestamptz}] nested,
       timestamp '1969-12-31 23:59:59.998' whole from range(5000)`,
-      'row_group_size 2048',
-    )
-    const read = (options: { dates?: 'date' }) =>
-      (reader === 'sql'
-        ? mesh.sql(`from '/f.parquet'`, options)
-        : mesh.parquet('/f.parquet', options)
-      ).collect()
-    const t = new Date(-2)
-    const row = { micros: t, nanos: t, nested: [{ t }], whole: t }
-    expect((await read({ dates: 'date' }))[0]).toEqual(row)
-    expect(mesh.warnings).toEqual([])
-    expect((await read({}))[0]).toEqual(row)
-    const named = mesh.warnings.map(text => /column "(\w+)" has timestamps/.exec(text)?.[1])
-    expect(named).toEqual(['micros', 'nanos', 'nested'])
-  },
-)
+    'row_group_size 2048',
+  )
+  const read = (options: { dates?: 'date' }) =>
+    (reader === 'sql'
+      ? mesh.sql(`from '/f.parquet'`, options)
+      : mesh.parquet('/f.parquet', options)
+    ).collect()
+  const t = new Date(-2)
+  const row = { micros: t, nanos: t, nested: [{ t }], whole: t }
+  expect((await read({ dates: 'date' }))[0]).toEqual(row)
+  expect((await read({}))[0]).toEqual(row)
+  expect(mesh.warnings).toEqual([])
+})
 
 test('a Snappy page that is shorter than its header says is refused', () => {
   const uncompress = lazySnappy()
