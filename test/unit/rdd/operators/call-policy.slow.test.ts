@@ -227,7 +227,7 @@ test.each([{}, { retries: 1 }, { timeoutMs: 60_000, ratePerSecond: 1e6, onError:
   },
 )
 
-test('a generator whose reused object is held gets a warning', async () => {
+test('a generator whose reused object is held gives each of its values', async () => {
   const warnings: string[] = []
   await using local = createLocal({ onWarning: warning => void warnings.push(warning) })
   const reusing = function* (n: number) {
@@ -236,8 +236,8 @@ test('a generator whose reused object is held gets a warning', async () => {
     row.n += 1
     yield row
   }
-  await local.range(1).flatMapAsync(reusing, { timeoutMs: 60_000 }).count()
-  expect(warnings).toEqual([expect.stringContaining('yield a new object each time')])
+  const rows = await local.range(1).flatMapAsync(reusing, { timeoutMs: 60_000 }).collect()
+  expect([rows, warnings]).toEqual([[{ n: 0 }, { n: 1 }], []])
 })
 
 test('a message from onError does not become a row for each character', async () => {
