@@ -61,6 +61,13 @@ describe('saved rows are read back unchanged', () => {
     )
   })
 
+  test('as CSV, with another delimiter in a quoted name', async () => {
+    await using local = createLocal()
+    const rows = [{ ' ': '', ';"\n': '' }]
+    await local.parallelize(rows, 1).saveAsCsv('/rows', { header: true })
+    expect(await local.csv('/rows', { header: true, multiLine: true }).collect()).toEqual(rows)
+  })
+
   test('as CSV, for any columns in any order', async () => {
     const columns = fc
       .uniqueArray(NAME, { minLength: 1, maxLength: 4 })

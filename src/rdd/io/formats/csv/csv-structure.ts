@@ -90,9 +90,11 @@ export function inferStructure(text: string, given: GivenStructure): CsvStructur
   const divided = (delimiter: string, quote = given.quote ?? '"'): Division =>
     divide(body, { delimiter, quote, escape: given.escape || quote }, given)
   const candidates = given.names?.length === 1 ? [] : DELIMITERS.filter(each => body.includes(each))
-  // A query saves a name such as (a || b) without quotes.
+  // A query saves a name such as (a || b) without quotes, and a quoted name may hold any delimiter.
   const isLikely = ({ rows, syntax }: Division): boolean =>
-    !given.isSaved || syntax.delimiter === ',' || fittingShare(rows) > 0.5
+    !given.isSaved ||
+    syntax.delimiter === ',' ||
+    (fittingShare(rows) > 0.5 && !rows.slice(0, 1).some(hasStrayQuote))
   const best =
     fixed === undefined ? likeliest(candidates.map(each => divided(each)).filter(isLikely)) : divided(fixed)
   const plain = best ?? singleColumn(divided)
@@ -194,6 +196,13 @@ function fittingShare([first, ...records]: readonly Row[]): number {
 }
 
 /** Undefined if no delimiter divides the first line. */
+/** Whether a quote is unclosed, or stands within an unquoted value. A save writes neither. */
+function hasStrayQuote({ isMalformed, values, text }: Row): boolean {
+  const isUnescaped = (value: string): boolean =>
+    text.includes(value) && !text.includes(value.replaceAll('"', '""'))
+  return isMalformed || values.some(isUnescaped)
+}
+
 function likeliest(divisions: readonly Division[]): Division | undefined {
   const dividing = divisions.filter(({ rows }) => (rows[0]?.values.length ?? 0) > 1)
   const typedShare = ({ rows }: Division): number => {
