@@ -165,8 +165,9 @@ export function summaries(dice: Dice): string {
     const early = `if(${value.sql} > date '2200-01-01', date '2200-01-01', ${value.sql})`
     return `${value.kind === 'date' ? early : value.sql} as c${at}`
   })
-  // The last digits of a mean or a deviation depend on the order of rows.
-  const rough = 'try_cast("avg" as double), case when "avg" like \'% %\' then "avg" end, std::double'
+  // The last digits of a mean or a deviation depend on the order of rows, and the reference has nanoseconds in a mean of dates.
+  const rough =
+    'try_cast("avg" as double), case when "avg" like \'% %\' then left("avg", 23) end, std::double'
   return `select * exclude ("avg", std), ${rough} from (summarize select ${items.join(', ')} ${sql})`
 }
 

@@ -84,7 +84,7 @@ test('equal writes that arrive together all run', async () => {
 
 test("a hit repeats its warnings, a reader's only in the log, and no other scope gets it", async () => {
   await server.addReader('warned', 'password', ['fixed'])
-  const sql = 'select n from fixed union all select f from fixed order by 1'
+  const sql = `select n from fixed where date '2024-01-01' + n < '2024-01-11 12:00:00'`
   const before = await hits()
   const first = await post(sql)
   expect(first.warnings).toHaveLength(1)
