@@ -60,7 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: INTERPRETER,
     original: "«property.kind !== 'init'»",
     mutated: 'false',
-    seed: 324,
+    seed: 979,
   },
   {
     name: 'one pass finds all values',
