@@ -5,7 +5,7 @@ import { tryCapture, type CaptureOptions, type TracedClosure } from '../capture/
 import { linkClosures, type CaptureTrace } from '../capture/link-closures.ts'
 import { ownModules } from '../program/own-modules.ts'
 import { changedAfterYield } from '../syntax/late-changes.ts'
-import { parseProgram } from '../syntax/simple-syntax.ts'
+import { memberName, parseProgram } from '../syntax/simple-syntax.ts'
 import { changedBy, pathOf, sitesOf, type Site } from '../syntax/sites.ts'
 import { ownConstructor, textOf } from '../value-shape.ts'
 import { isClass, ownClass } from './own-class.ts'
@@ -31,6 +31,7 @@ export function captureSelfContained(
 ): TracedClosure | undefined {
   const variables = users.flatMap(trace => trace.variables)
   if (variables.some(({ value, access }) => value === type && access !== undefined)) return undefined
+  if (users.some(({ functions }) => functions.some(changesConstructor))) return undefined
   if (!succeeds(() => checkSerializableClass(type)) || !hasPlainCode(type)) return undefined
   const closure = tryCapture(type, options, () => undefined)
   if ('error' in closure) return undefined
@@ -61,6 +62,24 @@ function hasPlainCode(type: Function): boolean {
     if (root === 'this') return !isStatic(site) && !path.includes('constructor')
     return root === undefined || !names.includes(root)
   })
+}
+
+const constructorChanges = new WeakMap<Function, boolean>()
+
+/** Whether it changes a class through an instance, as in `row.constructor.count++`. */
+function changesConstructor(fn: Function): boolean {
+  return constructorChanges.getOrInsertComputed(fn, () => {
+    const text = textOf(fn)
+    const program = parseProgram(`(${text})`) ?? parseProgram(`({${text}})`)
+    return program !== undefined && sitesOf(program).some(site => passesConstructor(changedBy(site)))
+  })
+}
+
+function passesConstructor(node: AnyNode | undefined): boolean {
+  return (
+    node?.type === 'MemberExpression' &&
+    (memberName(node) === 'constructor' || passesConstructor(node.object))
+  )
 }
 
 function nameOfClass(node: AnyNode): string | undefined {
