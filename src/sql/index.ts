@@ -2,7 +2,7 @@
  * Distributed SQL and Delta tables, built on RDDs. A query is parsed, bound to its sources, optimized, and planned as steps.
  * Each step is a job whose tasks run a fragment of the query in DuckDB.
  *
- * Read first: `api/sql-context.ts`, `statements/select/query-run.ts`, `execution/run-fragment.ts`.
+ * Read first: `api/sql-context.ts`, `query/query-run.ts`, `execution/run-fragment.ts`.
  */
 export * from './client.ts'
 export * from './worker.ts'

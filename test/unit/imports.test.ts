@@ -234,9 +234,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served/resolved-tables served/served-query sql-context table table-registry text-table udf',
     },
     { connectors: 'index options', frame: '*', streams: '*' },
+    { statements: 'alter/change-types run-script session' },
     {
-      statements:
-        'alter/change-types run-script select/computed-source select/dataset-source select/frame-columns select/pins select/query-run select/saved-formats select/sql-options select/sql-query select/stored-rows session',
+      query:
+        'computed-source dataset-source frame-columns pins query-run saving/saved-formats sql-options sql-query stored-rows',
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
@@ -317,6 +318,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { steps: '*' },
   ],
+  'src/sql/query': [{ saving: 'mixed-json-warnings saved-formats' }],
   'src/sql/sources': [
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
     {
@@ -336,10 +338,6 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { 'row-changes': 'replace-where row-change' },
     { alter: 'alter change-types' },
     { maintenance: '*' },
-    {
-      select:
-        'computed-source dataset-source frame-columns pins query-run saved-formats sql-options sql-query stored-rows',
-    },
   ],
   'src/web': [
     { page: 'main' },

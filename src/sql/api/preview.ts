@@ -16,7 +16,7 @@ import { fragmentOf } from '../planner/steps/fragment-of.ts'
 import type { InputSplit, StoredTable } from '../planner/steps/relation.ts'
 import { allOf, wholeStep } from '../planner/steps/step.ts'
 import { requesterInput } from '../../rdd/io/formats/file-input.ts'
-import { plainSettings } from '../statements/select/computed-source.ts'
+import { plainSettings } from '../query/computed-source.ts'
 
 export interface Preview {
   columns: Column[]

@@ -15,7 +15,7 @@ import { parseDrop, parseVacuum } from './removals.ts'
 import { ROW_CHANGES, RowChangeStatement } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
 import type { ParsedStatement, Session } from './session.ts'
-import { refuseSparkSyntax } from './spark-syntax.ts'
+import { refuseSparkSyntax } from '../parser/spark-syntax.ts'
 import { parseHistory, parseRestore } from './versions.ts'
 
 const PARSERS = new Map([

@@ -3,7 +3,7 @@ import type { Snapshot } from '../delta/log/snapshot.ts'
 import type { TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction } from '../delta/write/transaction.ts'
 import { generated } from './script.ts'
-import { Pins, type Binding } from './select/pins.ts'
+import { Pins, type Binding } from '../query/pins.ts'
 import type { Session } from './session.ts'
 
 /** Copies the rows of a snapshot's files into new files, matching columns by position. @param position For errors. */

@@ -12,7 +12,7 @@ import type { Query } from '../../parser/tree.ts'
 import type { FixedVersions } from '../../sources/fixed-versions.ts'
 import type { InputListener } from '../../sources/connection-state.ts'
 import { readerOf } from '../../sources/table-grant.ts'
-import type { BoundQuery } from '../../statements/select/query-run.ts'
+import type { BoundQuery } from '../../query/query-run.ts'
 import type { SqlContext } from '../sql-context.ts'
 import { queryOf, textRows, type Table } from '../table.ts'
 

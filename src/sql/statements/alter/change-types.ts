@@ -21,7 +21,7 @@ import { mayBeDefault, UNTYPED_MARK, type Widening } from '../../delta/write/wid
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
 import { generated } from '../script.ts'
-import { Pins } from '../select/pins.ts'
+import { Pins } from '../../query/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
 
 /** Changes the types of columns, for ALTER, `mergeSchema` and first values. All files are rewritten in one commit. */

@@ -12,7 +12,7 @@ import { identifier } from '../../duckdb/sql-text.ts'
 import { queriesIn } from '../../parser/tree.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { generated } from '../script.ts'
-import { Pins, type Binding } from '../select/pins.ts'
+import { Pins, type Binding } from '../../query/pins.ts'
 import type { ScriptQuery, Session } from '../session.ts'
 import {
   assignmentsOf,

@@ -3,7 +3,7 @@ import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { isSign, isWord } from '../../parser/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, itemsOf, type Tokens } from '../script.ts'
-import type { Pins } from '../select/pins.ts'
+import type { Pins } from '../../query/pins.ts'
 import type { Session } from '../session.ts'
 import { textOf } from './assignments.ts'
 

@@ -5,7 +5,7 @@ import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { AS_KEYS, combined, KEYS, origin, steps, VALUES } from '../../../rdd/lineage/builders.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { subtractByKey } from '../../../rdd/lineage/operators/joins.ts'
-import type { Store } from '../../statements/select/computed-source.ts'
+import type { Store } from '../../query/computed-source.ts'
 import type { StoredKeys } from './stored-keys.ts'
 
 /** The jobs of `newRows`. They use RDDs, so that the rows of any source arrive with the values that they had. */

@@ -8,7 +8,7 @@ import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
-import { Pins, type Binding } from '../../statements/select/pins.ts'
+import { Pins, type Binding } from '../../query/pins.ts'
 
 /** Returns the rows of a query, with times as `Date`s. */
 export type RowsOf = (sql: string, binding: Binding) => Lineage

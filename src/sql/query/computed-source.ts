@@ -1,13 +1,13 @@
-import { encodeRows } from '../../../rows/index.ts'
-import { duckdbVersion } from '../../duckdb/library.ts'
-import { origin } from '../../../rdd/lineage/builders.ts'
-import type { Lineage } from '../../../rdd/lineage/lineage.ts'
-import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { QuerySettings } from '../../../rdd/plan/fragment.ts'
-import type { TableSource } from '../../sources/table-source.ts'
-import type { Exchange } from '../../planner/steps/relation.ts'
-import type { ActionContext } from '../../planner/steps/step-runner.ts'
-import type { SqlStep } from '../../planner/steps/step.ts'
+import { encodeRows } from '../../rows/index.ts'
+import { duckdbVersion } from '../duckdb/library.ts'
+import { origin } from '../../rdd/lineage/builders.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
+import { sizeOf } from '../../rdd/plan/inputs/file-layout.ts'
+import type { QuerySettings } from '../../rdd/plan/fragment.ts'
+import type { TableSource } from '../sources/table-source.ts'
+import type { Exchange } from '../planner/steps/relation.ts'
+import type { ActionContext } from '../planner/steps/step-runner.ts'
+import type { SqlStep } from '../planner/steps/step.ts'
 
 /** What queries and datasets have in common as the tables of other queries. */
 

@@ -1,30 +1,30 @@
 import { randomUUID } from 'node:crypto'
-import { ShoalError } from '../../../base/errors.ts'
-import { encodeRows } from '../../../rows/index.ts'
-import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../../rows/types/data-type.ts'
-import type { TableFiles, VectorFiles } from '../../delta/write/table-layout.ts'
-import { isExchangeable } from '../../duckdb/exchange-types.ts'
-import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
-import { folded, noRows } from '../../duckdb/sql-text.ts'
-import { origin } from '../../../rdd/lineage/builders.ts'
-import type { Lineage } from '../../../rdd/lineage/lineage.ts'
-import { processTimeZone } from '../../../rdd/plan/runtime-env.ts'
-import type { Database } from '../../duckdb/database.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { encodeRows } from '../../rows/index.ts'
+import { BIGINT, isInstant, TIMESTAMP, type TypedColumn } from '../../rows/types/data-type.ts'
+import type { TableFiles, VectorFiles } from '../delta/write/table-layout.ts'
+import { isExchangeable } from '../duckdb/exchange-types.ts'
+import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
+import { folded, noRows } from '../duckdb/sql-text.ts'
+import { origin } from '../../rdd/lineage/builders.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
+import { processTimeZone } from '../../rdd/plan/runtime-env.ts'
+import type { Database } from '../duckdb/database.ts'
 import { receivedType, withNumbers } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
-import { mixedJsonWarnings } from './mixed-json-warnings.ts'
+import { mixedJsonWarnings } from './saving/mixed-json-warnings.ts'
 import type { Binding } from './pins.ts'
 import { withTwins, zoned } from './planned-functions.ts'
 import { plainScanOf, readsTableGroups } from './plain-scan.ts'
-import { calledIn, tokensOf } from '../../parser/tokens.ts'
-import { refuseSparkSyntax } from '../spark-syntax.ts'
-import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
+import { calledIn, tokensOf } from '../parser/tokens.ts'
+import { refuseSparkSyntax } from '../parser/spark-syntax.ts'
+import { NamedTables, type SharedLookup, type TableNames } from '../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery } from './query-run.ts'
 import type { QuerySpec } from './query-spec.ts'
-import { withNestedZones } from '../../duckdb/instants.ts'
-import { resultOf } from '../../planner/subqueries/inner-queries.ts'
-import { savedAs, type SavedFormat } from './saved-formats.ts'
-import type { TableSource } from '../../sources/table-source.ts'
+import { withNestedZones } from '../duckdb/instants.ts'
+import { resultOf } from '../planner/subqueries/inner-queries.ts'
+import { savedAs, type SavedFormat } from './saving/saved-formats.ts'
+import type { TableSource } from '../sources/table-source.ts'
 import {
   checkColumns,
   checkOptions,
@@ -33,10 +33,10 @@ import {
   warnOfNanoseconds,
   type QueryOptions,
 } from './sql-options.ts'
-import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
-import { reportOf } from '../../planner/steps/loads.ts'
-import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
-import { planText } from '../../planner/steps/step-text.ts'
+import { fragmentOf, type StepLineage } from '../planner/steps/fragment-of.ts'
+import { reportOf } from '../planner/steps/loads.ts'
+import { StepRunner, type ActionContext } from '../planner/steps/step-runner.ts'
+import { planText } from '../planner/steps/step-text.ts'
 import {
   bucketByBucket,
   reading,
@@ -44,14 +44,14 @@ import {
   type ProfiledStep,
   type SqlStep,
   type Step,
-} from '../../planner/steps/step.ts'
-import { TUNING } from '../../planner/steps/tuning.ts'
-import { withFallback } from '../../parser/not-distributable.ts'
-import { rowTypeOf, valueTypeOf } from '../../duckdb/sql-types.ts'
-import { seemsCheap } from '../../udf/cheapness.ts'
-import type { UdfDefinition } from '../../udf/definition.ts'
-import { withIntegers } from '../../udf/integer-arguments.ts'
-import { QueryFunctions } from '../../udf/query-functions.ts'
+} from '../planner/steps/step.ts'
+import { TUNING } from '../planner/steps/tuning.ts'
+import { withFallback } from '../parser/not-distributable.ts'
+import { rowTypeOf, valueTypeOf } from '../duckdb/sql-types.ts'
+import { seemsCheap } from '../udf/cheapness.ts'
+import type { UdfDefinition } from '../udf/definition.ts'
+import { withIntegers } from '../udf/integer-arguments.ts'
+import { QueryFunctions } from '../udf/query-functions.ts'
 import {
   distinctValues,
   fixedOrigins,
@@ -59,8 +59,8 @@ import {
   valuesFrom,
   type ColumnOrigins,
   type FileValue,
-} from '../../duckdb/file-values.ts'
-import { TextSources } from '../../sources/text-sources.ts'
+} from '../duckdb/file-values.ts'
+import { TextSources } from '../sources/text-sources.ts'
 import { plainSettings, storeResult, type ComputedResult, type ComputedSource } from './computed-source.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i

@@ -1,13 +1,13 @@
-import { hasNanoseconds, isTemporal } from '../../../base/temporal.ts'
-import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import { sqlName } from '../../../rows/types/duckdb-types.ts'
-import { loadLibrary } from '../../duckdb/library.ts'
-import { boundValue, withPlainLists, type SqlParameter, type SqlValue } from '../../duckdb/parameters.ts'
-import { kindOf, type ValueKind } from '../../execution/row-values.ts'
-import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { folded } from '../../duckdb/sql-text.ts'
-import type { RowOptions } from '../../../rdd/plan/fragment.ts'
-import type { SqlTuning } from '../../planner/steps/tuning.ts'
+import { hasNanoseconds, isTemporal } from '../../base/temporal.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
+import { loadLibrary } from '../duckdb/library.ts'
+import { boundValue, withPlainLists, type SqlParameter, type SqlValue } from '../duckdb/parameters.ts'
+import { kindOf, type ValueKind } from '../execution/row-values.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import type { RowOptions } from '../../rdd/plan/fragment.ts'
+import type { SqlTuning } from '../planner/steps/tuning.ts'
 
 /** The JavaScript type of each kind in the option `columns`. */
 interface ValueTypes {

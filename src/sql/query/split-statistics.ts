@@ -1,11 +1,11 @@
-import type { RowOptions } from '../../../rdd/plan/fragment.ts'
-import type { FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
-import { TIMESTAMP, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
-import { isSameType } from '../../../rows/types/duckdb-types.ts'
-import { DAY_MS } from '../../duckdb/instants.ts'
-import { folded } from '../../duckdb/sql-text.ts'
-import { kindOf, type ValueKind } from '../../execution/row-values.ts'
-import { hasIntegerBounds, type InputSplit, type StoredTable } from '../../planner/steps/relation.ts'
+import type { RowOptions } from '../../rdd/plan/fragment.ts'
+import type { FieldStatistics } from '../../rdd/plan/inputs/may-match.ts'
+import { TIMESTAMP, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
+import { isSameType } from '../../rows/types/duckdb-types.ts'
+import { DAY_MS } from '../duckdb/instants.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { kindOf, type ValueKind } from '../execution/row-values.ts'
+import { hasIntegerBounds, type InputSplit, type StoredTable } from '../planner/steps/relation.ts'
 
 const DAY = /^[1-9]\d{3}-\d\d-\d\d$/
 const UTC_TIME = /^[1-9]\d{3}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z$/

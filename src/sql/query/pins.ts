@@ -1,8 +1,8 @@
-import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { literal } from '../../duckdb/sql-text.ts'
-import type { SharedLookup } from '../../sources/catalog/named-tables.ts'
-import { deltaSource } from '../../sources/delta/delta-source.ts'
-import type { FileValue } from '../../duckdb/file-values.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
+import { literal } from '../duckdb/sql-text.ts'
+import type { SharedLookup } from '../sources/catalog/named-tables.ts'
+import { deltaSource } from '../sources/delta/delta-source.ts'
+import type { FileValue } from '../duckdb/file-values.ts'
 
 /** How a query of a statement is bound and planned. */
 export interface Binding {

@@ -6,11 +6,11 @@ import {
   VARCHAR,
   type DataType,
   type TypedColumn,
-} from '../../../rows/types/data-type.ts'
-import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { identifier, literal, renamed } from '../../duckdb/sql-text.ts'
-import { withoutPointZero } from '../../duckdb/value-text.ts'
-import type { Step } from '../../planner/steps/step.ts'
+} from '../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { identifier, literal, renamed } from '../duckdb/sql-text.ts'
+import { withoutPointZero } from '../duckdb/value-text.ts'
+import type { Step } from '../planner/steps/step.ts'
 import type { BoundQuery } from './query-run.ts'
 
 const COUNT: DataType = { ...BIGINT, meaning: 'js-number' }

@@ -1,5 +1,5 @@
 import { sqlRefused } from '../duckdb/sql-errors.ts'
-import type { Token } from '../parser/tokens.ts'
+import type { Token } from './tokens.ts'
 
 /** Forms of Spark SQL that would be syntax errors, with what to do instead. */
 const ADVICE = new Map([

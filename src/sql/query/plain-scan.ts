@@ -1,25 +1,17 @@
-import type { QuerySettings, RowOptions } from '../../../rdd/plan/fragment.ts'
-import { mayMatch } from '../../../rdd/plan/inputs/may-match.ts'
-import type { PlainScan } from '../../../rdd/plan/inputs/plain-scan.ts'
-import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
-import type { TypedColumn } from '../../../rows/types/data-type.ts'
-import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
-import { folded, identifier, nameList, renamed } from '../../duckdb/sql-text.ts'
-import type { Functions } from '../../parser/functions.ts'
-import {
-  argumentsOf,
-  bareName,
-  column,
-  isPlainStar,
-  nameParts,
-  select,
-  signature,
-} from '../../parser/nodes.ts'
-import { expressionsIn, type BaseTable, type Expression, type Select } from '../../parser/tree.ts'
-import { NeededColumns } from '../../planner/needed-columns.ts'
-import { fragmentOf } from '../../planner/steps/fragment-of.ts'
-import { hasLongRows, type InputSplit } from '../../planner/steps/relation.ts'
-import type { Input, Step } from '../../planner/steps/step.ts'
+import type { QuerySettings, RowOptions } from '../../rdd/plan/fragment.ts'
+import { mayMatch } from '../../rdd/plan/inputs/may-match.ts'
+import type { PlainScan } from '../../rdd/plan/inputs/plain-scan.ts'
+import { isRemoteFile } from '../../rdd/plan/remote-access.ts'
+import type { TypedColumn } from '../../rows/types/data-type.ts'
+import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { folded, identifier, nameList, renamed } from '../duckdb/sql-text.ts'
+import type { Functions } from '../parser/functions.ts'
+import { argumentsOf, bareName, column, isPlainStar, nameParts, select, signature } from '../parser/nodes.ts'
+import { expressionsIn, type BaseTable, type Expression, type Select } from '../parser/tree.ts'
+import { NeededColumns } from '../planner/needed-columns.ts'
+import { fragmentOf } from '../planner/steps/fragment-of.ts'
+import { hasLongRows, type InputSplit } from '../planner/steps/relation.ts'
+import type { Input, Step } from '../planner/steps/step.ts'
 import { splitStatistics } from './split-statistics.ts'
 
 /** Column pruning and data skipping for the RDD operators that follow a SELECT without joins, groups, sorts or limits. */
