@@ -4,6 +4,7 @@ import { UNKNOWN_FUNCTION } from '../../closure/analysis/captured.ts'
 import {
   ANY,
   elementNeed,
+  isIndex,
   needAt,
   NOTHING,
   union,
@@ -288,11 +289,11 @@ function needOfSide({ op }: PlanNode, need: Need, side: number): Need {
 
 /** Like `needOfSide`, for `originsOf`. */
 function originsInParents({ op }: PlanNode, path: readonly Key[], parents: number): Origin[] | undefined {
-  const [first, side, , ...inValue] = path
+  const [first, side, index, ...inValue] = path
   const isSide = (key: Key | undefined): boolean => typeof key === 'string' && Number(key) < parents
   if (op === 'cartesian')
     return isSide(first) ? [{ argument: Number(first), path: path.slice(1) }] : undefined
-  if (op === 'cogroup' && first === '1' && isSide(side) && path.length > 2)
+  if (op === 'cogroup' && first === '1' && isSide(side) && index !== undefined && isIndex(index))
     return [{ argument: Number(side), path: ['1', ...inValue] }]
   const passes = PASS_ELEMENTS.has(op) || (op === 'cogroup' && first === '0')
   return passes ? Array.from({ length: parents }, (_, argument) => ({ argument, path })) : undefined

@@ -69,6 +69,20 @@ test.each([
   expect(await run(`map(row => ${body}).first()`)).toBe(result)
 })
 
+const SEATS = 'map(row => [row.engines, row.seats])'
+
+test.each([
+  ...['join', 'leftOuterJoin', 'rightOuterJoin', 'fullOuterJoin'].map(join => `${join}(planes.${SEATS})`),
+  `cogroup(planes.${SEATS}).filter(([, [a, b]]) => a.length === 1 && b.length !== 0)`,
+  'groupByKey().filter(([, values]) => values.length === 1)',
+  'glom().filter(pairs => pairs.length === 1 && pairs[0].length === 2)',
+  `cartesian(planes.${SEATS}).filter(pair => pair.length === 2)`,
+  'zipWithIndex().filter(([, index]) => index === 0)',
+  `subtractByKey(planes.${SEATS}.filter(([key]) => key === 0n))`,
+])('the length of a list of bigints is a number: %s', async program => {
+  expect(await run(`${SEATS}.${program}.count()`)).toBe(1)
+})
+
 test('all sources are checked, and the option is the remedy', async () => {
   await mesh.sql(PLANES).saveAsTable('planes')
   const sources = [
