@@ -1,6 +1,6 @@
 /**
  * A `Date` has milliseconds, and a timestamp may have six more digits. A `Date` that was read from one carries these as
- * its remainder, in nanoseconds. Codecs and writers keep it while the `Date` has its first time, and nothing else sees it.
+ * its remainder, in nanoseconds. Codecs, writers and comparisons of keys use it while the `Date` has its first time.
  */
 
 const MS_NS = 1_000_000

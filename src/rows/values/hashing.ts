@@ -58,6 +58,7 @@ function hashContent(value: unknown, depth: number): number {
       return typeof number === 'number' ? hashNumber(number) : combine(seed, hashString(number.toString(36)))
     }
     case KIND.date:
+      // Without the remainder, because peers of all releases must choose the same partition.
       return combine(seed, hashNumber((value as Date).getTime()))
     case KIND.null:
     case KIND.undefined:

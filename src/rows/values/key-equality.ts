@@ -1,3 +1,4 @@
+import { remainderOf } from '../../base/date-remainder.ts'
 import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
@@ -22,7 +23,10 @@ function equalContent(left: unknown, right: unknown, depth: number): boolean {
     case KIND.number:
       return left !== left && right !== right
     case KIND.date:
-      return Object.is((left as Date).getTime(), (right as Date).getTime())
+      return (
+        Object.is((left as Date).getTime(), (right as Date).getTime()) &&
+        remainderOf(left as Date) === remainderOf(right as Date)
+      )
     case KIND.bytes:
       return equalBytes(left as ArrayBufferView, right as ArrayBufferView)
     case KIND.array:

@@ -1,3 +1,4 @@
+import { remainderOf } from '../../base/date-remainder.ts'
 import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { checkKeyDepth, KIND, kindOf, sortedNames, viewBytes } from './value-kind.ts'
 
@@ -39,7 +40,10 @@ function compareContent(left: unknown, right: unknown, depth: number): number {
     case KIND.string:
       return compareStrings(left as string, right as string)
     case KIND.date:
-      return compareNumbers((left as Date).getTime(), (right as Date).getTime())
+      return (
+        compareNumbers((left as Date).getTime(), (right as Date).getTime()) ||
+        remainderOf(left as Date) - remainderOf(right as Date)
+      )
     case KIND.array:
       return compareArrays(left as unknown[], right as unknown[], depth + 1)
     case KIND.bytes:

@@ -1,3 +1,4 @@
+import { remainderOf } from '../../base/date-remainder.ts'
 import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
 import { hashKey, tableMix } from './hashing.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
@@ -7,7 +8,8 @@ import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.t
  * percent. The high half is the key hash, the low half a second hash function.
  */
 export function wideHash(value: unknown): { high: number; low: number } {
-  return { high: avalanche(hashKey(value)), low: avalanche(secondHash(value, 0)) }
+  const remainder = value instanceof Date ? remainderOf(value) : 0
+  return { high: avalanche(hashKey(value) ^ remainder), low: avalanche(secondHash(value, 0)) }
 }
 
 const PRIME = 0x5f356495

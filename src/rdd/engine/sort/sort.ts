@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { remainderOf } from '../../../base/date-remainder.ts'
 import { isTemporal, temporalKey } from '../../../base/temporal.ts'
 import { ENGINE } from '../../task/config.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
@@ -32,7 +33,7 @@ export function sortOrder(keys: readonly unknown[], ascending: boolean): Uint32A
   if (type === 'string' && keys.length >= ENGINE.radixKeysMin) {
     return sortStrings(keys as readonly string[], order, ascending, 1)
   }
-  if (type === 'object' && keys.every(types.isDate)) {
+  if (type === 'object' && keys.every(types.isDate) && keys.every(date => remainderOf(date) === 0)) {
     const times = keys.map(date => date.getTime())
     return sortNumbers(times, order, ascending)
   }

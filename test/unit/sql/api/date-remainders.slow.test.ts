@@ -96,3 +96,19 @@ test('digits that the destination lacks are refused', async () => {
     'TIMESTAMPTZ',
   )
 })
+
+test('keys that differ in microseconds are distinct and ordered', async () => {
+  const rows = mesh.sql<Row & { n: number }>(
+    `select timestamp '2026-01-01' + to_microseconds(n) as seen, n from unnest([2, 0, 1, 2]) t(n)`,
+  )
+  const pairs = rows.map(({ seen, n }): [Date, number] => [seen, n])
+  expect(await pairs.keys().distinct().count()).toBe(3)
+  expect(await pairs.keys().countApproxDistinct()).toBe(3)
+  expect(
+    await pairs
+      .reduceByKey((a, b) => a + b)
+      .sortByKey()
+      .values()
+      .collect(),
+  ).toEqual([0, 1, 4])
+})
