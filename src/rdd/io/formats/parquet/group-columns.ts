@@ -1,6 +1,7 @@
 import type { Compressors, DecodedArray, ParquetParsers, RowGroup, SchemaTree } from 'hyparquet'
 import { exactIsoText } from '../../../../base/date-remainder.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
+import { listItem } from './list-item.ts'
 import { leafBatches, type PagedFile } from './pages/leaf-batches.ts'
 import { plainArray, type Leaf } from './pages/leaf.ts'
 import type { Chunk } from './pages/page-reader.ts'
@@ -11,7 +12,6 @@ import {
   getMaxDefinitionLevel,
   getMaxRepetitionLevel,
   getTreePath,
-  isListLike,
   isMapLike,
 } from './hyparquet-internals.ts'
 
@@ -134,7 +134,11 @@ function presentValues(tree: SchemaTree, scope: Scope): DecodedArray {
     const convert = converterOf(element, scope.options, scope.name)
     return convert === undefined ? values : Array.from(values, convert)
   }
-  if (isListLike(tree)) return valuesOf(first, { ...scope, name: `${scope.name}[]` }, listItems)
+  const item = listItem(tree)
+  if (item !== undefined)
+    return valuesOf(first, { ...scope, name: `${scope.name}[]` }, (_, inner) =>
+      item === first ? presentValues(item, inner) : valuesOf(item, inner),
+    )
   if (isMapLike(tree))
     return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(entries =>
       mapObject(entries, first),
@@ -153,14 +157,9 @@ function readChildren({ children }: SchemaTree, { unread }: Scope): SchemaTree[]
   return unread === undefined ? children : children.filter(child => !unread.has(child))
 }
 
-/** In older files the repeated field is the item itself. */
-function listItems(repeated: SchemaTree, scope: Scope): DecodedArray {
-  const [item] = repeated.children
-  return item === undefined ? presentValues(repeated, scope) : valuesOf(item, scope)
-}
-
 function hasStruct(tree: SchemaTree): boolean {
-  return isListLike(tree) ? tree.children[0]!.children.some(hasStruct) : tree.children.length > 0
+  const item = listItem(tree)
+  return item === undefined ? tree.children.length > 0 : hasStruct(item)
 }
 
 function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray {

@@ -8,13 +8,7 @@ export { ParquetTypes } from 'hyparquet/src/constants.js'
 export { DEFAULT_PARSERS, convert } from 'hyparquet/src/convert.js'
 export { decompressPage } from 'hyparquet/src/datapage.js'
 export { readPlain } from 'hyparquet/src/plain.js'
-export {
-  getMaxDefinitionLevel,
-  getMaxRepetitionLevel,
-  getTreePath,
-  isListLike,
-  isMapLike,
-} from 'hyparquet/src/schema.js'
+export { getMaxDefinitionLevel, getMaxRepetitionLevel, getTreePath, isMapLike } from 'hyparquet/src/schema.js'
 export { readVarInt, readZigZagBigInt } from 'hyparquet/src/thrift.js'
 export { decodeVariantColumn } from 'hyparquet/src/variant.js'
 export { writePageHeader } from 'hyparquet-writer/src/datapage.js'

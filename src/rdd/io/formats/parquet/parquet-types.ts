@@ -22,6 +22,7 @@ import {
   type ScalarType,
   type TypedColumn,
 } from '../../../../rows/types/data-type.ts'
+import { listItem } from './list-item.ts'
 import type { DeclaredScalar } from '../../../../rows/types/declared-types.ts'
 
 /** Types as a Parquet schema has them: a physical type, and an annotation in its old (converted) or new (logical) form. */
@@ -68,14 +69,17 @@ export function parquetColumns(columns: readonly SchemaTree[]): TypedColumn[] {
   })
 }
 
-/** A list of scalars or of such lists. In older files the repeated field is the item itself. */
-function vectorType({ element, children: [repeated] }: SchemaTree): DataType | undefined {
-  if (element.repetition_type === 'REPEATED') return repeated ? undefined : listOf(itemType(element))
-  const annotation = element.converted_type ?? element.logical_type?.type
-  if (annotation !== 'LIST' || repeated === undefined || repeated.children.length > 1) return undefined
-  const [item] = repeated.children
-  if (item === undefined) return vectorType(repeated)
-  return listOf(vectorType(item) ?? (item.children.length === 0 ? itemType(item.element) : undefined))
+/** A list of scalars or of such lists. A repeated scalar is a list even without the annotation. */
+function vectorType(tree: SchemaTree): DataType | undefined {
+  const { element, children } = tree
+  if (element.repetition_type === 'REPEATED')
+    return children.length > 0 ? undefined : listOf(itemType(element))
+  return annotatedVectorType(tree)
+}
+
+function annotatedVectorType(tree: SchemaTree): DataType | undefined {
+  const item = listItem(tree)
+  return item && listOf(item.children.length === 0 ? itemType(item.element) : annotatedVectorType(item))
 }
 
 function listOf(item: DataType | undefined): DataType | undefined {
@@ -93,7 +97,8 @@ function typedFields(fields: readonly SchemaTree[]): TypedColumn[] {
   })
 }
 
-function typeOf({ element, children }: SchemaTree): DataType | undefined {
+function typeOf(tree: SchemaTree): DataType | undefined {
+  const { element, children } = tree
   if (children.length === 0) return leafType(element)
   const annotation = element.converted_type ?? element.logical_type?.type
   const members = annotation === undefined ? children : children[0]!.children
@@ -101,7 +106,7 @@ function typeOf({ element, children }: SchemaTree): DataType | undefined {
   if (fields.length < members.length) return undefined
   if (annotation === undefined) return { kind: 'struct', fields }
   const [first, second, third] = fields.map(({ type }) => type)
-  if (annotation === 'LIST' && first && !second) return { kind: 'list', item: first }
+  if (annotation === 'LIST' && first && listItem(tree) === members[0]) return { kind: 'list', item: first }
   // Keys are read as text, from which bytes cannot be restored.
   if (annotation === 'MAP' && first && second && !third && first.kind !== 'blob')
     return { kind: 'map', key: first, value: second }

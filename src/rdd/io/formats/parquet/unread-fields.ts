@@ -1,7 +1,8 @@
 import type { SchemaTree } from 'hyparquet'
 import { selectionAt, type FieldSelection, type Selection } from '../../../../rows/selection.ts'
 import type { StoredName } from './stored-names.ts'
-import { isListLike, isMapLike } from './hyparquet-internals.ts'
+import { isMapLike } from './hyparquet-internals.ts'
+import { listItem } from './list-item.ts'
 
 /**
  * The fields of structs that a job does not read, so that their chunks need not be fetched. Maps and variants stay whole.
@@ -33,9 +34,9 @@ export function unreadFields(
 
   function selectValue(tree: SchemaTree, wanted: Selection | undefined, path: string[]): void {
     if (wanted === undefined) return
-    if (isListLike(tree)) {
-      const [item] = tree.children[0]!.children
-      if (item && 'items' in wanted) select(item, wanted.items, [...path, 'element'])
+    const item = listItem(tree)
+    if (item !== undefined) {
+      if ('items' in wanted) selectValue(item, wanted.items, [...path, 'element'])
     } else if (isStruct(tree) && 'fields' in wanted) {
       const selected = selectFields(tree, wanted, path)
       // Only the levels of some field show where the struct is null, and how long its list is.
