@@ -1,9 +1,10 @@
 import { integerOf, statisticsOf } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
+import { GREGORIAN_MS } from '../../../rdd/io/formats/parquet/footer/legacy-types.ts'
 import type { ParquetFooter, RowGroup } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { SchemaElement, SchemaNode } from '../../../rdd/io/formats/parquet/footer/schema-tree.ts'
 import { ThriftReader } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { ColumnStatistics, Key } from '../../../rdd/plan/inputs/may-match.ts'
-import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
+import { isDateOrTimestamp, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { DAY_MS } from '../../duckdb/instants.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 
@@ -26,6 +27,7 @@ const RELATIVE_ERROR = 1e-14
 export class GroupBounds {
   readonly #file: FileColumns
   readonly #rows: number
+  readonly #hasLegacyCalendar: boolean
   readonly #encoded: Uint8Array
   /** Where `#encoded` has the statistics of each leaf. Negative if it has none. */
   readonly #offsets: number[]
@@ -40,6 +42,7 @@ export class GroupBounds {
     const start = encoded.byteOffset - footer.bytes.byteOffset
     this.#file = file
     this.#rows = rows
+    this.#hasLegacyCalendar = footer.hasLegacyCalendar
     this.#encoded = outlivesFooter ? new Uint8Array(encoded) : encoded
     this.#offsets = chunks.map(({ statisticsAt = -1 }) => statisticsAt - start)
   }
@@ -58,8 +61,10 @@ export class GroupBounds {
     const { nulls = -1 } = stored
     const min = stored.min ? decode(stored.min, -1) : NaN
     const max = stored.max ? decode(stored.max, 1) : NaN
+    // Such bounds are shifted like their values, which the task that reads them refuses.
+    const isShifted = this.#hasLegacyCalendar && isDateOrTimestamp(type) && Number(min) < GREGORIAN_MS
     return {
-      ...(min <= max && { min, max }),
+      ...(min <= max && !isShifted && { min, max }),
       ...(nulls >= 0 && { nulls }),
       hasNoNulls: nulls === 0,
       hasOnlyNulls: nulls === this.#rows,

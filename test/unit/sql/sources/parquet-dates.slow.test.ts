@@ -33,6 +33,12 @@ describe("Spark's legacy calendar", () => {
     expect(await local.sql(`select id from '/t'`).collect()).toEqual([{ id: 1 }, { id: 1 }])
   })
 
+  test('a filter does not skip a file by its shifted statistics', async () => {
+    const files = { '/t/a.parquet': await parquet(`date '1500-01-10'`, spark('2.4.8')) }
+    const rows = createLocal({ files }).sql(`from '/t' where v = date '1500-01-01'`)
+    await expect(rows.collect()).rejects.toThrow('legacy calendar')
+  })
+
   test.each([
     ['date', '1582-10-15', spark('2.4.8')],
     ['timestamp', '1582-10-15', spark('2.4.8') + INT96],

@@ -1,11 +1,9 @@
 import type { FileMetaData, RowGroup, SchemaElement } from 'hyparquet'
-import { legacyTypes } from './footer/legacy-types.ts'
+import { GREGORIAN_MS, legacyTypes } from './footer/legacy-types.ts'
 import { leafBatches, type PagedFile } from './pages/leaf-batches.ts'
 import { ParquetValueError } from './parquet-values.ts'
 import { physicalChunksOf } from './rewrite/physical-chunks.ts'
 
-/** The calendars agree from this day on. */
-const GREGORIAN_MS = Date.UTC(1582, 9, 15)
 const DAY_MS = 86_400_000
 /** The last four bytes of an INT96 are its Julian day number. */
 const INT96 = { dayAt: 8, epochDay: 2_440_588 } as const

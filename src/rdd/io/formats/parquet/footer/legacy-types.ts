@@ -1,5 +1,8 @@
 /** Spark marks a file in which it has counted the days before 1582 by the Julian calendar, as old versions always did. */
 
+/** The calendars agree from this day on. */
+export const GREGORIAN_MS = Date.UTC(1582, 9, 15)
+
 /** INT32 holds dates, and the others hold timestamps. */
 export type TemporalStorage = 'INT32' | 'INT64' | 'INT96'
 
