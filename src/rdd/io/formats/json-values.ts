@@ -1,4 +1,5 @@
 import { copyDate } from '../../../base/date-remainder.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { isTemporalTime } from '../../../base/temporal.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
@@ -66,14 +67,13 @@ export function warnOfTypedArray(column: string, value: unknown, task: Warner): 
   )
 }
 
-/** For a column whose type is inferred. @param value From `parquetValue` or `serialized`. */
-export function warnOfBytes(column: string, value: unknown, task: Warner): void {
+/** For a column whose type is inferred. @param value From `parquetValue` or `serialized`. @throws VALUE_REFUSED */
+export function refuseBytesInJson(column: string, value: unknown): void {
   if (!isWritten(value) || value.hasBytes !== true) return
-  task.warn(
-    `bytes in ${column}`,
-    `column "${column}" is stored as JSON text, so the bytes in it come back as base64 text. Pass { nested: true } ` +
-      `to store structs and lists with bytes, or { types: { ${column}: 'JSON' } } to keep the text without this warning`,
-  )
+  const reason =
+    `${OPERATOR}(): column "${column}" is stored as JSON text, so the bytes in it would come back as base64 text. Pass ` +
+    `{ nested: true } to store structs and lists with bytes, or { types: { ${column}: 'JSON' } } to accept that`
+  throw new ShoalError('VALUE_REFUSED', { value: 'bytes', reason }, reason)
 }
 
 /** Undefined unless the value is a typed array other than bytes. */

@@ -6,7 +6,7 @@ import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hasToJson } from './json-text.ts'
-import { OPERATOR, parquetValue, warnOfBytes, warnOfTypedArray, type Warner } from './json-values.ts'
+import { OPERATOR, parquetValue, refuseBytesInJson, warnOfTypedArray, type Warner } from './json-values.ts'
 import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './schema/row-schema.ts'
 
 /**
@@ -65,7 +65,7 @@ export function plainRowsOf(
     // The job that writes these rows reports no warnings.
     if (operator === OPERATOR) {
       warnOfTypedArray(column, value, task)
-      if (!Object.hasOwn(declared, column)) warnOfBytes(column, converted, task)
+      if (!Object.hasOwn(declared, column)) refuseBytesInJson(column, converted)
     }
     return converted
   }

@@ -60,7 +60,7 @@ test('vectors are appended as the same JSON to files and tables that have them s
 })
 
 test.each([false, true].flatMap(isMapped => [{ isMapped }, { isMapped, partitionBy: 'id' }]))(
-  'bytes inside JSON warn, and both remedies work: %j',
+  'bytes inside JSON are refused, and both remedies work: %j',
   async ({ isMapped, ...options }) => {
     const image = { bytes: Uint8Array.of(1, 2) }
     const given = mesh.parallelize([1, 2].map(id => ({ id, image, raw: image.bytes, tags: ['a'] })))
@@ -69,8 +69,7 @@ test.each([false, true].flatMap(isMapped => [{ isMapped }, { isMapped, partition
       await rows.saveAsParquet('/out', { ...options, ...more, mode: 'overwrite' })
       return await mesh.parquet('/out', { columns: ['image'] }).first()
     }
-    expect(await saved({})).toEqual({ image: { bytes: 'AQI=' } })
-    expect(warnings.splice(0)).toEqual([expect.stringMatching(/"image".*base64.*nested: true/)])
+    await expect(saved({})).rejects.toThrow(/"image".*base64.*nested: true/)
     expect(await saved({ nested: true })).toEqual({ image })
     expect(await saved({ types: { image: 'JSON' } })).toEqual({ image: { bytes: 'AQI=' } })
     expect(warnings).toEqual([])

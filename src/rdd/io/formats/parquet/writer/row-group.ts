@@ -4,7 +4,7 @@ import { parseDeclaredType, type ColumnTypes } from '../../../../../rows/types/d
 import {
   OPERATOR,
   serialized,
-  warnOfBytes,
+  refuseBytesInJson,
   warnOfTypedArray,
   writtenText,
   type Warner,
@@ -73,7 +73,7 @@ export class RowGroupWriter {
       const written = serialized(value, column, operator)
       if (path.length === 1 && operator === OPERATOR) {
         warnOfTypedArray(column, written, task)
-        if (declared?.includes(column) === false) warnOfBytes(column, written, task)
+        if (declared?.includes(column) === false) refuseBytesInJson(column, written)
       }
       return writtenText(written)!
     }
