@@ -150,6 +150,7 @@ test.each([
   ['key,value\n\nname,demo\nwidth,3\nheight,4\n', 2, 3],
   ['#key,value\nname,demo\nwidth,3\n', 1, 2],
   ['id,,\nAnn,Lee,Rome\nBob,Ray,Oslo\n', 1, 2],
+  ['id,name,,\n\nAnn,Lee,Rome,IT\nBob,Ray,Oslo,DK\n', 2, 2],
   ['sep=;\nid;;\nAnn;Lee;Rome\nBob;Ray;Oslo\n', 2, 2],
 ])('the header of %j is not dropped as a title', async (content, titleLines, length) => {
   const skip = content.startsWith('sep=') ? 1 : 0
@@ -181,6 +182,8 @@ describe('a column with commas or spaces between digits', () => {
     [',', ['1,0', '1'], ',', [1, 1]],
     [';', ['2,2', '3,30', '3,3', '4,4'], ',', [2.2, 3.3, 3.3, 4.4]],
     [',', ['101,102,103', '104'], '.', [101_102_103, 104]],
+    [',', ['1,2', '3,4'], ',', [1.2, 3.4]],
+    [',', ['7,101,102', '8'], '.', [7_101_102, 8]],
     [',', ['5,17,230'], '.', [517_230]],
     [',', ['101 102', '103'], '.', [101_102, 103]],
   ])('stays text between %j if it may have lists: %j', async (delimiter, values, decimal, numbers) => {
@@ -194,6 +197,8 @@ describe('a column with commas or spaces between digits', () => {
     [',', ['9,50', '2,25', '7'], [9.5, 2.25, 7]],
     [',', ['9,5', '2,25', '7,0'], [9.5, 2.25, 7]],
     [',', ['1,10', '1,1', '1,05'], [1.1, 1.1, 1.05]],
+    [';', ['1,2', '3,4'], [1.2, 3.4]],
+    [',', ['1,234,567'], [1_234_567]],
     [';', ['9,50', '2,5'], [9.5, 2.5]],
     [',', ['331,449,281', '5,421,241'], [331_449_281, 5_421_241]],
     [',', ['250,000,000'], [250_000_000]],

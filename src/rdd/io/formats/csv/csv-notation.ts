@@ -236,7 +236,7 @@ function listIn(
   if (thousands !== '') {
     // Amounts seldom all begin with three digits, and only those of India have two in the middle.
     const isEven = lists.every(value => /^\d{3}\D/.test(value))
-    return isEven ? lists[0] : lists.find(value => /\D\d\d\D/.test(value))
+    return isEven || countsUp(lists) ? lists[0] : lists.find(value => /\D\d\d\D/.test(value))
   }
   if (decimal !== ',') return undefined
   const padded = lists.filter(value => value.endsWith('0'))
@@ -245,7 +245,25 @@ function listIn(
   // Programs print a fixed number of places, or no zero after the last digit. People who type between semicolons do neither.
   const isUneven =
     delimiter !== ';' && new Set(lists.map(value => value.length - value.indexOf(','))).size > 1
+  // Decimal commas are rare between commas, except in amounts of money.
+  const isSorted =
+    delimiter === ',' &&
+    lists.some(value => !/,\d\d$/.test(value)) &&
+    lists.every(value => stepsIn(value)[0]! > 0)
+  if (isSorted) return lists[0]
   return merging ?? (isUneven ? padded.find(value => !value.endsWith(',0')) : undefined)
+}
+
+/** Whether the items after the first are close neighbours, as in 7,101,102. One amount in a hundred is so by chance. */
+function countsUp(lists: readonly string[]): boolean {
+  const steps = lists.flatMap(value => stepsIn(value).slice(1))
+  return steps.length > 0 && steps.every(step => step > 0 && step < 10)
+}
+
+/** The differences between the adjacent items of a list. */
+function stepsIn(list: string): number[] {
+  const items = list.split(/\D/).map(Number)
+  return items.slice(1).map((item, at) => item - items[at]!)
 }
 
 /** Spreadsheets write semicolons where commas are decimal. And no program prints both 950 and 1.200 as decimals. */

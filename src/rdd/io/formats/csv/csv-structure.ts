@@ -168,8 +168,8 @@ function titleOf(rows: readonly Row[], delimiter: string): Omit<Division, 'synta
     // A header may have an empty line below it, or lack names, and its first record may have only text.
     const first = rows[0]!
     const fitsTable = fittingShare([header, first]) === 1 && hasOnlyNames([first.cells])
-    const mayBeHeader =
-      fitsTable && !first.text.startsWith('# ') && (!isSparse(first) || !(isProven || isApart))
+    const looksLikeTitle = isSparse(first) && (isProven || (isApart && (at > 1 || filled(first) === 1)))
+    const mayBeHeader = fitsTable && !first.text.startsWith('# ') && !looksLikeTitle
     const title = { titleRows: at, rival: mayBeHeader ? 'header' : undefined } as const
     if (isProven || above.every(isRemark)) return title
     if (table.length === 1 || fittingShare(table) < 1) continue
@@ -195,7 +195,6 @@ function fittingShare([first, ...records]: readonly Row[]): number {
   return records.length === 0 ? 1 : records.filter(fits).length / records.length
 }
 
-/** Undefined if no delimiter divides the first line. */
 /** Whether a quote is unclosed, or stands within an unquoted value. A save writes neither. */
 function hasStrayQuote({ isMalformed, values, text }: Row): boolean {
   const isUnescaped = (value: string): boolean =>
@@ -203,6 +202,7 @@ function hasStrayQuote({ isMalformed, values, text }: Row): boolean {
   return isMalformed || values.some(isUnescaped)
 }
 
+/** Undefined if no delimiter divides the first line. */
 function likeliest(divisions: readonly Division[]): Division | undefined {
   const dividing = divisions.filter(({ rows }) => (rows[0]?.values.length ?? 0) > 1)
   const typedShare = ({ rows }: Division): number => {
