@@ -154,7 +154,10 @@ export type Lineage = LineageBase &
           /** Reads the files with strings in these columns. @param listed The files, if they have been listed. */
           withText(columns: readonly string[], listed: FoundFile[] | undefined): Lineage
           /** Samples the files for the columns that stay text because they have several readings, each with its error. */
-          ambiguities(listed: FoundFile[], options: AbortOptions): Promise<Map<string | number, string>>
+          ambiguities(
+            listed: FoundFile[],
+            options: AbortOptions,
+          ): Promise<Map<string | number, { example: string; error: string }>>
         }
         /** Finds the files, once. @param resolve Gives those that the paths stand for. */
         find?: (resolve: () => Promise<FoundFile[]>, options: AbortOptions) => Promise<FoundSource>

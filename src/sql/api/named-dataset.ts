@@ -6,15 +6,8 @@ import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { givenType } from './schema-merging.ts'
 import { freeUnreachableResults } from './stored-results.ts'
-import {
-  hasNoRows,
-  noColumns,
-  typedRows,
-  typedSource,
-  warnOfJson,
-  withAmbiguities,
-  type Naming,
-} from './typed-source.ts'
+import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
+import { withAmbiguities } from './ambiguous-columns.ts'
 import { implicitColumns } from '../../rdd/lineage/implicit-columns.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { ColumnOrigins } from '../duckdb/file-values.ts'
@@ -106,7 +99,7 @@ async function encode(
     isField: true,
     ...(implicit.includes(column.name) && { isImplicit: true }),
   }))
-  const columns = await withAmbiguities(dataset, given, options)
+  const columns = await withAmbiguities(dataset, rows, given, options)
   const isCsvReader = canReadAsText(dataset.lineage)
   const origins = datasetOrigins(dataset, columns, schema)
   return {

@@ -18,7 +18,8 @@ import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { givenType, mergingFiles, widenerOf } from './schema-merging.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { hasNoRows, typedRows, typedSource, warnOfJson, withAmbiguities } from './typed-source.ts'
+import { hasNoRows, typedRows, typedSource, warnOfJson } from './typed-source.ts'
+import { withAmbiguities } from './ambiguous-columns.ts'
 import { destinationOf, storingAllColumns } from '../../rdd/plan/destination.ts'
 import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
@@ -93,7 +94,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       isImplicit: implicit.includes(column.name),
       isDeclared: !rows.isInferred || Object.hasOwn(schema.types ?? {}, column.name),
     }))
-    const columns = await withAmbiguities(dataset, given, options)
+    const columns = await withAmbiguities(dataset, rows, given, options)
     const held = stack.move()
     return {
       columns,

@@ -1,13 +1,11 @@
 import type { ShoalError } from '../../base/errors.ts'
-import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { TypedColumn } from '../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { reasonForJson } from '../../rdd/io/formats/schema/json-fallback.ts'
 import { isNestedKind, isOpen, type ColumnKind } from '../../rdd/io/formats/schema/column-kinds.ts'
-import { inferredTypes } from '../../rdd/io/formats/schema/row-schema.ts'
+import { inferredTypes, type RowSchema } from '../../rdd/io/formats/schema/row-schema.ts'
 import {
   hasTemporalColumns,
   typeNamed,
@@ -54,6 +52,7 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   columnBytes?: ReadonlyMap<string, number> | undefined
   /** False if inference has seen all rows, and has encoded their Dates in milliseconds. @default true */
   hasMicroseconds?: boolean
+  markedTexts?: RowSchema['markedTexts']
 }
 
 /** Finds the types that are not declared, which may run jobs. */
@@ -121,7 +120,7 @@ export async function typedRows(
   const onlyNull = [...open.keys()].filter(name => open.get(name) === null)
   const { rows: count, columnBytes } = seen
   const hasMicroseconds = !rows.isCached || seen.hasMicroseconds === true
-  const measured = { count, columnBytes, hasMicroseconds }
+  const measured = { count, columnBytes, hasMicroseconds, markedTexts: seen.markedTexts }
   return { ...rows, ...measured, types, asJson, mixed, onlyNull, open, isPartial, isInferred: true }
 }
 
@@ -187,21 +186,4 @@ export async function typedSource(
     nodes.at(-1)!.partitions,
     { environment, store: storeResult.bind(undefined, environment), mayChange, count, omitted },
   )
-}
-
-/** Marks the texts of `mesh.csv()` that have several readings as dates or numbers, as SQL's reader marks its own. */
-export async function withAmbiguities<Column extends TypedColumn>(
-  { lineage }: Dataset,
-  columns: Column[],
-  options: AbortOptions,
-): Promise<Column[]> {
-  const { files } = lineage.marks
-  if (lineage.op !== 'files' || files === undefined || !columns.some(({ type }) => type.kind === 'text'))
-    return columns
-  const ambiguities = await lineage.inference?.ambiguities(files, options)
-  return columns.map(column => {
-    const { name, type } = column
-    const ambiguous = ambiguities?.get(name)
-    return ambiguous && type.kind === 'text' ? { ...column, type: { ...type, ambiguous } } : column
-  })
 }

@@ -50,6 +50,24 @@ describe.each([
     expect(await mesh.sql('select v from texts').collect()).toEqual([{ v: text }])
   })
 
+  test('fails a save of csv() after functions, unless they have converted it', async () => {
+    await using mesh = local()
+    await mesh.execute(`create table t (k text, v ${type}, w ${type})`)
+    const rows = mesh.csv<{ k: string; v: string }>('/t.csv', { header: true, types: true })
+    const append = { mode: 'append' } as const
+    for (const passed of [
+      rows.repartition(2),
+      rows.filter(({ k }) => k === 'a'),
+      rows.map(({ v }) => ({ w: v })),
+    ])
+      await expect(passed.saveAsTable('t', append)).rejects.toThrow('"v" is text, because')
+    const converted = rows.map(({ v }) => ({ v: v.replace('.', '').split('/').reverse().join('-') }))
+    await converted.saveAsTable('t', append)
+    expect(await mesh.sql('select v from t').collect()).toEqual([
+      { v: type === 'DATE' ? new Date('2026-04-03') : 1200 },
+    ])
+  })
+
   test('can be used as a text', async () => {
     await using mesh = local()
     await mesh.execute(`create table t as from '/t.csv' where v = '${text}' and v like '%0%' order by k`)

@@ -13,6 +13,13 @@ import type { FileInput } from '../file-input.ts'
 /** The sampled files share one byte budget. Tasks warn about unsampled files that differ. */
 const SAMPLED = { filesMax: 64, bytes: 256 * 1024, atOnce: 16 } as const
 
+/** A column that stays text because its values have several readings. */
+interface AmbiguousColumn {
+  example: string
+  /** For using it as dates or numbers. */
+  error: string
+}
+
 /** The delimiter of a file, detected unless the options set it. */
 export async function csvDelimiter(input: FileInput, options: CsvOptions): Promise<string> {
   return (await new CsvInput(input, { ...options, types: false, infer: false }).head()).syntax.delimiter
@@ -22,7 +29,7 @@ export async function csvDelimiter(input: FileInput, options: CsvOptions): Promi
 export async function commonSchema(
   inputs: readonly FileInput[],
   options: CsvOptions,
-): Promise<Required<CommonSchema> & { ambiguities: Map<ColumnKey, string> }> {
+): Promise<Required<CommonSchema> & { ambiguities: Map<ColumnKey, AmbiguousColumn> }> {
   const count = Math.min(inputs.length, SAMPLED.filesMax)
   const sampled = Array.from(
     { length: count },
@@ -49,9 +56,13 @@ export async function commonSchema(
   const trusted = options.ignoreCorruptFiles === true ? await withoutGarbled(samples) : samples
   for (const { key, type } of trusted.flatMap(({ columns }) => columns))
     types.set(key, (types.get(key) ?? type) === type ? type : 'string')
-  const ambiguities = new Map<ColumnKey, string>()
+  const ambiguities = new Map<ColumnKey, AmbiguousColumn>()
   for (const { key, ambiguity } of trusted.flatMap(({ columns }) => columns))
-    if (ambiguity) ambiguities.set(key, ambiguousUse(key, ambiguityText(ambiguity, spelt)))
+    if (ambiguity)
+      ambiguities.set(key, {
+        example: ambiguity.example,
+        error: ambiguousUse(key, ambiguityText(ambiguity, spelt)),
+      })
   return { types: [...types], evidence, ambiguities }
 }
 

@@ -16,6 +16,7 @@ import {
   type ScalarKind,
 } from './column-kinds.ts'
 import { commonOrJson, withNestedOrJson } from './json-fallback.ts'
+import { hasMarkedDigits } from './marked-texts.ts'
 import { hasTemporalColumns } from './temporal-columns.ts'
 
 export { isRecord }
@@ -34,6 +35,8 @@ export interface RowSchema {
   hasMicroseconds?: true
   /** As in `Inference`. */
   fallsBackToJson?: true
+  /** The first string of each column that is written like `1.200` or `03/04/2026`. */
+  markedTexts?: [column: string, text: string][]
 }
 
 /** How the types of columns are inferred. */
@@ -70,6 +73,7 @@ export class SchemaInferrer {
   /** The columns that have had a `Date` with a remainder. */
   readonly #withRemainders = new Set<string>()
   #hasMicroseconds = false
+  readonly #markedTexts = new Map<string, string>()
   #fallsBackToJson: boolean
 
   /** @param inference Absent for CSV, and in the plans of releases that know no kind `text`. */
@@ -105,6 +109,8 @@ export class SchemaInferrer {
           kinds[place] = kind
         }
         if (kind === 'date' && value instanceof Date && remainderOf(value) !== 0) this.#addRemainder(name)
+        else if (typeof value === 'string' && hasMarkedDigits(value))
+          this.#markedTexts.getOrInsert(name, value)
         place++
       }
     } else if (row !== null && row !== undefined) {
@@ -113,7 +119,9 @@ export class SchemaInferrer {
     return this.#hasChanged
   }
 
-  merge({ columns, longest, rows, columnBytes, hasMicroseconds, fallsBackToJson }: RowSchema): void {
+  merge(schema: RowSchema): void {
+    const { columns, longest, rows, columnBytes, hasMicroseconds, fallsBackToJson, markedTexts = [] } = schema
+    for (const [name, text] of markedTexts) this.#markedTexts.getOrInsert(name, text)
     this.#fallsBackToJson ||= fallsBackToJson === true
     this.#hasMicroseconds ||= hasMicroseconds === true
     if (columnBytes === undefined) this.#columnBytes = undefined
@@ -131,6 +139,7 @@ export class SchemaInferrer {
       ...(this.#rows !== undefined && { rows: this.#rows, columnBytes: this.#columnBytes }),
       ...(this.#hasMicroseconds && { hasMicroseconds: true }),
       ...(this.#fallsBackToJson && { fallsBackToJson: true }),
+      ...(this.#markedTexts.size > 0 && { markedTexts: [...this.#markedTexts] }),
     }
   }
 
