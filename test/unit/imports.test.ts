@@ -320,7 +320,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/query': [{ saving: 'mixed-json-warnings saved-formats' }],
   'src/sql/sources': [
-    { delta: 'delta-source schema-adapter', json: 'json-keys json-table line-batches' },
+    { delta: 'delta-source schema-adapter', json: 'json-keys json-table late-booleans line-batches' },
     {
       csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
       parquet:

@@ -22,6 +22,7 @@ import { fileError } from '../sources/files/file-errors.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { isSmall, type Staged } from '../sources/files/joined-files.ts'
 import { unknownKey } from '../sources/json/json-keys.ts'
+import { refuseBooleans } from '../sources/json/late-booleans.ts'
 import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
 import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
@@ -57,8 +58,10 @@ export class InputViews {
   /** The task returns whole structs. This stands in for `usedPaths` in plans that 0.4.0 or older stored. */
   readonly #givesStructs: boolean
   readonly #callsMax: boolean
+  /** The task saves its rows. */
+  readonly #isSave: boolean
   #scans: CheckedScan[] = []
-  #areKeysChecked = false
+  #isJsonChecked = false
 
   constructor(
     database: Database,
@@ -69,6 +72,7 @@ export class InputViews {
     this.#database = database
     this.#inputs = inputs
     this.#givesStructs = output.kind !== 'exchange' && columns.some(hasStruct)
+    this.#isSave = output.kind === 'file'
     this.#callsMax = traits.callsMax
     this.#host = host
     this.#signal = signal
@@ -92,7 +96,7 @@ export class InputViews {
         this.#sqlOf(input, rows.branchesOf(files), files.length / rows.files.length, slice)
       inputs.push({ name, files: rows.files, sqlOf })
     }
-    this.#areKeysChecked = true
+    this.#isJsonChecked = true
     const views = inputs.map(
       input => `CREATE OR REPLACE TEMP VIEW ${identifier(input.name)} AS ${input.sqlOf(input.files)}`,
     )
@@ -124,11 +128,11 @@ export class InputViews {
     return countedUnion(branches, conditions, counted, () => this.#database.newPath())
   }
 
-  /** Warns of the suspect values that the query has read. */
-  async warn(): Promise<void> {
+  /** Warns of the suspect values that the query has read, or fails. */
+  async reportSuspects(): Promise<void> {
     if (!this.#hasChecks()) return
     if ((await this.#database.rows(`SELECT 1 WHERE nextval('${SUSPECTS}') > 1`)).length === 0) return
-    for (const scan of this.#scans) await scan.warn(this.#database)
+    for (const scan of this.#scans) await scan.reportSuspects(this.#database, this.#isSave)
   }
 
   /** Attributes a DuckDB error to a stored file. Undefined if no file caused it. */
@@ -191,6 +195,8 @@ export class InputViews {
           ((scan.constants.length > 0 || hasVectors) && shadowsVirtualColumns(names)) ||
           (isLarge && (skipped !== undefined || scan.rowNumber !== undefined))
         if (reading.mayHaveMore === true) unsure.push(staging)
+        if (scan.format === 'json' && !this.#isJsonChecked)
+          await refuseBooleans(staging, reading, stored, this.#database)
         // Pre-checking one small file's numbers costs more than checking them in SQL, but far less than an extra
         // reader.
         const isMinor: boolean = !followsPlain && !staging.split && isSmall(scan, staging.file, staging.range)
@@ -215,12 +221,12 @@ export class InputViews {
       }
     }
     // All readings of JSON have the same names.
-    if (unsure.length > 0 && !this.#areKeysChecked) await this.#checkKeys(unsure, scan.readings[0]!, columns)
+    if (unsure.length > 0 && !this.#isJsonChecked) await this.#checkKeys(unsure, scan.readings[0]!, columns)
     for (const run of runs) this.#scans.push(run.scan)
     return rowsOfRuns(runs)
   }
 
-  /** A query that wants all columns must not miss a key, and any other is warned of a nested key that it needs. */
+  /** A query that wants all columns must not miss any key, and no query a nested key that it uses. */
   async #checkKeys(
     staged: readonly Staged[],
     reading: Reading,
@@ -251,8 +257,7 @@ export class InputViews {
     const fault =
       `it has a key "${found}" that the first records have not; ` +
       `${syntax.call('json', { sampleSize: -1 })} finds all keys, and ${syntax.options({ schema: {} })} names those to read`
-    if (wantsAll) throw badContent(file.path, fault)
-    this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
+    throw badContent(file.path, fault)
   }
 
   /** The columns that any input reads from these files. */

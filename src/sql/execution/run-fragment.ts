@@ -80,7 +80,7 @@ export async function* runFragment(
       outputOf: (sql, buffers) => outputOf(database, { ...fragment, sql }, host, buffers),
     })
     database.onStatementEnd = undefined
-    await views.warn()
+    await views.reportSuspects()
     await reportWarnings(warnings, database, host)
   } catch (error) {
     if (error instanceof OversizedFile) return yield [OVERSIZED_FILE]

@@ -1,3 +1,4 @@
+import { containsType, type DataType } from '../../rows/types/data-type.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type { ValueLineage } from '../lineage/flows.ts'
 import { argumentsOf, calledName, castKind } from '../parser/nodes.ts'
@@ -10,7 +11,7 @@ import { OperandTypes } from './operand-types.ts'
 const ORDERING = /^(?:min|max|greatest|least|median|COMPARE_(?:LESS|GREATER|(?:NOT_)?BETWEEN).*)$/
 const ISO_DATE = /^\d{4}-\d\d-\d\d/
 
-/** The error for using a value as a date or number, if it is that of a CSV column which has stayed text because it has several readings. */
+/** The error for using a value as a date or number, if it is that of a file's column which has stayed text because it has several readings. */
 export function ambiguityIn(value: ValueLineage): string | undefined {
   const texts = value.flatMap(({ how, type, to }) =>
     how === 'passed' && to.length === 0 && type?.kind === 'text' ? type : [],
@@ -25,7 +26,8 @@ export function ambiguityIn(value: ValueLineage): string | undefined {
  */
 export async function refuseAmbiguousTexts(query: CheckedQuery): Promise<void> {
   const { tree, tables, binder } = query
-  if (![...tables.values()].flat().some(({ type }) => type.kind === 'text' && type.ambiguous)) return
+  const isAmbiguous = (type: DataType): boolean => type.kind === 'text' && type.ambiguous !== undefined
+  if (![...tables.values()].flat().some(({ type }) => containsType(type, isAmbiguous))) return
   const types = new OperandTypes(query)
   const among = (operands: readonly Expression[]): string | undefined =>
     ambiguityIn(operands.flatMap(part => types.lineageOf({ part })))

@@ -48,10 +48,18 @@ test('CSV values beyond the type inference sample are checked in every block, an
   const refused = await mesh.run('sql', `select max(zip) ${from}`)
   expect(refused.code).toBe(1)
   expect(refused.stderr).toMatch(/\/late.csv: column "zip" has 01067 in line 300003.*'VARCHAR'/)
-  const warned = await mesh.run('sql', `select count(*) as n, max(refund) as r ${from}`, '--format', 'csv')
-  expect(warned.stdout).toBe('n,r\n300001,9\n')
-  expect(warned.stderr).toMatch(/column "refund" is empty in the first records/)
-  expect(warned.stderr).not.toMatch(/empty rows/)
+  const late = await mesh.run('sql', `select max(refund) ${from}`)
+  expect(late.code).toBe(1)
+  expect(late.stderr).toMatch(/column "refund" is empty in the first records/)
+  const typed = `from read_csv('/late.csv', skip_footer = 1, types = {'refund': 'DOUBLE'})`
+  const read = await mesh.run(
+    'sql',
+    `select count(*) as n, max(refund)::int as r ${typed}`,
+    '--format',
+    'csv',
+  )
+  expect(read.stdout).toBe('n,r\n300001,9\n')
+  expect(read.stderr).not.toMatch(/empty rows/)
 })
 
 test('a workbook in the mesh can be joined with a local one, and a column of mixed types gives a warning', async () => {

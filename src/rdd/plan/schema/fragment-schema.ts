@@ -106,6 +106,8 @@ export const reading = z.object({
   headOptions: texts,
   /** Parquet: the folded names of TIMESTAMP columns that are read as instants in UTC. Since plan version 3. */
   instants: texts.exactOptional(),
+  /** Parquet: the folded names of columns whose zoned nanoseconds must be whole microseconds. */
+  zonedNanoseconds: texts.exactOptional(),
   /** JSON: the keys were inferred from a sample. */
   mayHaveMore: z.boolean().exactOptional(),
   /** JSON: the values that the query uses whole, each as a column and its folded keys. @default the structs that it returns */

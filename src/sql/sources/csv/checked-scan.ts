@@ -11,7 +11,7 @@ import { rowNumberIn, withoutDeletedRows } from '../files/deletion-filter.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
 import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
-import { DuckError } from '../../duckdb/sql-errors.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import { atUtc } from '../../duckdb/instants.ts'
 import type { Staging } from '../files/staged-files.ts'
@@ -19,12 +19,14 @@ import {
   CHANGED,
   leafVerdict,
   leavesAt,
+  looksTyped,
   parsed,
   SUSPECT,
   verdictOf,
   withCastOperands,
 } from '../inference/value-checks.ts'
 import { inMicroseconds } from '../../conversions/time-casts.ts'
+import { withoutNanoseconds } from '../files/nanoseconds-check.ts'
 import { syntaxOf } from '../../duckdb/reader-syntax.ts'
 import { warnOfDropped } from '../files/malformed-records.ts'
 import { droppedCsvRecord, isWellFormed } from './dropped-records.ts'
@@ -91,10 +93,10 @@ export class CheckedScan {
   /** @param parquetOptions Further arguments for the reader, if the files are Parquet. */
   select(parquetOptions: readonly string[] = []): string {
     const rows = this.#rows(this.files, this.#scan.format === 'parquet' ? parquetOptions : [])
-    const items = this.#columns.map(
-      (column, index) =>
-        `(${this.#valueOf(column, index)})::${sqlName(column.type)} AS ${identifier(column.name)}`,
-    )
+    const items = this.#columns.map((column, index) => {
+      const value = withoutNanoseconds(column.name, this.#valueOf(column, index), this.#reading)
+      return `(${value})::${sqlName(column.type)} AS ${identifier(column.name)}`
+    })
     return `SELECT ${items.join(', ')} FROM ${rows}${withoutDeletedRows(this.files)}`
   }
 
@@ -130,18 +132,34 @@ export class CheckedScan {
     )
   }
 
-  /** Call if the SELECT has advanced SUSPECTS. */
-  async warn(database: Database): Promise<void> {
+  /**
+   * Call if the SELECT has advanced SUSPECTS.
+   * @param isSave A save keeps the text of a value, or converts it to the type that its table has.
+   * @throws SQL_INVALID if numbers or dates were taken for text. The file is sound, so a stream must not set it aside.
+   */
+  async reportSuspects(database: Database, isSave: boolean): Promise<void> {
     for (const found of await this.#mismatches(database, SUSPECT)) {
       const { host, file } = found.staging
       const topic = `${this.#scan.files[0]!.path} ${nameOf(found.check)}`
-      host.warn(topic, `${file.path}: ${mismatchWarning(this.#scan.format, syntaxOf(this.#reading), found)}`)
+      const text = `${file.path}: ${mismatchWarning(this.#scan.format, syntaxOf(this.#reading), found)}`
+      const mayFail = found.check.kind === 'empty' && !isSave
+      if (mayFail && !(await this.#hasText(found.check, database))) throw sqlInvalid(text)
+      host.warn(topic, text)
     }
     if (!this.#dropsRecords) return
     for (const staged of this.files) {
       const record = await droppedCsvRecord(staged, this.#reading, this.#options, database)
       if (record !== undefined) warnOfDropped(staged, this.#scan, record)
     }
+  }
+
+  /** Whether some value shows that text is the right type after all. */
+  async #hasText({ column, path }: TypedCheck, database: Database): Promise<boolean> {
+    const values = `SELECT unnest(${leavesAt(path, identifier(column))}) AS v FROM ${this.#rows(this.files)}`
+    return (
+      (await database.rows(`SELECT 1 FROM (${values}) WHERE NOT ${looksTyped('v::VARCHAR')} LIMIT 1`))
+        .length > 0
+    )
   }
 
   /** The same scan over other files. */

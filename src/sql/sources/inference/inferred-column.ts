@@ -111,12 +111,12 @@ export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): Typed
   if (isEmpty === true) return { ...check, kind: 'empty' }
   // Writing JSON's fractions as text again would cost more than reading the file.
   if (format === 'json' && isSameType(type, DOUBLE))
-    return isVast === true ? undefined : { ...check, kind: 'double' }
+    return { ...check, kind: 'double', ...(isVast && { mayRound: true }) }
   if (!isCheckedType(type) || (format === 'csv' && type.kind === 'boolean')) return undefined
   return {
     ...check,
     kind: 'parsed',
     ...(isSameType(type, TIMESTAMP) && { isWallClock: true }),
-    ...(format === 'csv' && isTemporal(type) && { refusesNanoseconds: true }),
+    ...(isTemporal(type) && { refusesNanoseconds: true }),
   }
 }

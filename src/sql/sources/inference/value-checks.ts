@@ -39,6 +39,11 @@ export function matches(text: string, pattern: string): string {
   return `regexp_full_match(${text}, ${literal(pattern)})`
 }
 
+/** Whether a text is written like a number or a date. */
+export function looksTyped(text: string): string {
+  return matches(text, String.raw`${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\d.*)?|${LOCAL_VALUE}`)
+}
+
 /** The text of a number with a decimal point and no thousands separator. */
 export function plainText({ marks }: Pick<TypedCheck, 'marks'>, raw: string): string {
   if (marks === undefined) return raw
@@ -163,12 +168,10 @@ function elements(collection: string, step: string): string {
 function rulesOf(check: TypedCheck, raw: string, value: string): Rules {
   const { kind, type, format } = check
   switch (kind) {
-    case 'empty': {
-      const typed = `${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\\d.*)?|${LOCAL_VALUE}`
-      return [[type.kind === 'json' ? 'true' : matches(raw, typed), SUSPECT]]
-    }
+    case 'empty':
+      return [[type.kind === 'json' ? 'true' : looksTyped(raw), SUSPECT]]
     case 'double':
-      return [[`abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
+      return [[check.mayRound ? 'false' : `abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
     case 'widened': {
       // Through text, the DOUBLE 0.1 converts to exactly the DECIMAL 0.1.
       const back = `TRY_CAST(${value}${type.kind === 'decimal' ? '::VARCHAR' : ''} AS ${sqlName(type)})`

@@ -199,7 +199,7 @@ function byColumn(all: ReadonlyMap<InferredColumn, Classes>): MergedColumn[] {
 
 async function correctedType(
   column: MergedColumn,
-  { format, database, syntax }: Verification,
+  verification: Verification,
   warnings: InferenceWarnings,
 ): Promise<DataType> {
   const { inferred, classes } = column
@@ -208,10 +208,12 @@ async function correctedType(
   if (hasCodes) return VARCHAR
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
   if (isSameType(inferred.type, HUGEINT) && classes.keys().every(name => name === '')) return BIGINT
-  if (format === 'csv' && isTemporal(inferred.type) && classes.has(`${SUSPECT}`))
-    return await nanosecondType(column, database, syntax)
+  if (isTemporal(inferred.type) && classes.has(`${SUSPECT}`))
+    return await nanosecondType(column, verification)
   if (!classes.has(`${CHANGED}`)) return inferred.type
-  return isSameType(inferred.type, DOUBLE) ? await exactType(column.inferredColumns, database) : VARCHAR
+  return isSameType(inferred.type, DOUBLE)
+    ? await exactType(column.inferredColumns, verification.database)
+    : VARCHAR
 }
 
 /** Without its opposite, NO may as well be a country, and F a sex. */
@@ -238,8 +240,7 @@ function booleanType(
 /** TIMESTAMP_NS has no zone, and only the years 1678 to 2261. Text keeps the digits of other times, but not their order. */
 async function nanosecondType(
   { inferred: first, inferredColumns }: MergedColumn,
-  database: Database,
-  syntax: ReaderSyntax,
+  { format, database, syntax }: Verification,
 ): Promise<DataType> {
   const verdictOn = (inferred: InferredColumn, text: string): string => {
     const check = { ...inferred, type: TIMESTAMP_NS, kind: 'parsed' } as const
@@ -248,8 +249,8 @@ async function nanosecondType(
   const all = await classesOf(inferredColumns, verdictOn, database)
   if (!all.values().some(classes => classes.has(`${CHANGED}`))) return TIMESTAMP_NS
   const type = first.type.kind === 'timestamptz' ? 'TIMESTAMPTZ' : sqlName(first.type)
-  const advice = `${type} would lose its nanoseconds. ${typeAdvice('csv', syntax, first, type)} accepts that, and 'VARCHAR' keeps the text`
-  return { ...VARCHAR, ambiguous: ambiguousUse(first.column, advice) }
+  const advice = `${type} would lose its nanoseconds. ${typeAdvice(format, syntax, first, type)} accepts that, and 'VARCHAR' keeps the text`
+  return { ...VARCHAR, ambiguous: ambiguousUse(nameOf(first), advice) }
 }
 
 /** For numbers with more digits than a DOUBLE has. */

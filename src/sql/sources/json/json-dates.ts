@@ -1,3 +1,4 @@
+import { badContent } from '../../../base/content/bad-content.ts'
 import {
   DATE,
   isDateOrTimestamp,
@@ -13,6 +14,7 @@ import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../files/reader-options.ts'
 import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import { classesOf, type InferredColumn } from '../inference/inferred-column.ts'
 import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
+import { nameOf } from '../inference/type-mismatch.ts'
 import { CHANGED, leafVerdict, matches, parsed } from '../inference/value-checks.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 
@@ -42,7 +44,7 @@ export async function formatChecks(
   return checks
 }
 
-/** Tasks parse only whole columns by a format, so nested values are checked in the sample. */
+/** Tasks parse only whole columns by a format, so nested values are checked in the sample. @throws BAD_CONTENT for a short year */
 export async function nestedFormatWarnings(
   dates: readonly InferredColumn[],
   isZoned: boolean,
@@ -60,11 +62,11 @@ export async function nestedFormatWarnings(
         time,
         `under %z, nested times are read as TIMESTAMP in UTC; AT TIME ZONE 'UTC' makes them instants`,
       )
-    for (const example of classes.get(`${CHANGED}`)?.examples ?? [])
-      warnings.add(
-        inferred,
-        example,
-        `the %Y of ${inferred.format} reads a short year as one before 1000; name %y in ` +
+    const [short] = classes.get(`${CHANGED}`)?.examples ?? []
+    if (short !== undefined)
+      throw badContent(
+        inferred.sample.path,
+        `column "${nameOf(inferred)}" has ${short}, which the %Y of ${inferred.format} would read as a year before 1000; name %y in ` +
           `${syntax.name(inferred.type.kind === 'date' ? 'dateFormat' : 'timestampFormat')}, ` +
           `or keep the text with ${syntax.call('json', { schema: {} })}`,
       )

@@ -1,6 +1,7 @@
 import { STATISTICS } from '../../../rdd/io/formats/parquet/footer/footer-fields.ts'
 import { ThriftReader, TYPE } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import {
+  containsType,
   TIMESTAMPTZ,
   TIMESTAMPTZ_NS,
   transformType,
@@ -11,6 +12,7 @@ import type { ColumnChunk } from '../../../rdd/io/formats/parquet/footer/chunk-m
 import type { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import type { ReaderSyntax } from '../../duckdb/reader-syntax.ts'
 import { folded } from '../../duckdb/sql-text.ts'
+import { nanosecondsFault } from '../files/nanoseconds-check.ts'
 
 /** Some writers, such as fastparquet, set only the deprecated fields. */
 const BOUNDS: readonly number[] = [
@@ -22,7 +24,7 @@ const BOUNDS: readonly number[] = [
 
 /**
  * Nanoseconds that are adjusted to UTC are read as TIMESTAMPTZ, which has microseconds. Most such columns have no
- * further digits, so those whose bounds are all whole microseconds are read.
+ * further digits, so those whose bounds are all whole microseconds are read, and tasks check their values.
  */
 export class LostNanoseconds {
   /** By folded column name. Each names the first file that may lose digits. */
@@ -43,7 +45,10 @@ export class LostNanoseconds {
         .find(each => mayLoseDigits(each, footer))
       const name = chunk && columns[chunk.column]?.name
       if (name !== undefined)
-        this.faults.getOrInsertComputed(folded(name), () => faultOf(path, name, this.#syntax))
+        this.faults.getOrInsertComputed(
+          folded(name),
+          () => `${path}: ${nanosecondsFault(name, this.#syntax)}`,
+        )
     }
   }
 }
@@ -51,6 +56,13 @@ export class LostNanoseconds {
 /** A column as a table has it. @param column As DuckDB describes it. */
 export function withoutZonedNanoseconds({ name, type }: TypedColumn): TypedColumn {
   return { name, type: transformType(type, part => (isSameType(part, TIMESTAMPTZ_NS) ? TIMESTAMPTZ : part)) }
+}
+
+/** The folded names of the columns that tasks must check. @param columns As DuckDB describes them. */
+export function zonedNanosecondColumns(columns: readonly TypedColumn[]): string[] {
+  return columns
+    .filter(({ type }) => containsType(type, part => isSameType(part, TIMESTAMPTZ_NS)))
+    .map(({ name }) => folded(name))
 }
 
 function zonedNanosecondLeaves(footer: ParquetFooter): number[] {
@@ -69,13 +81,5 @@ function mayLoseDigits({ isAllNull, statisticsAt }: ColumnChunk, footer: Parquet
   })
   return (
     bounds.length === 0 || bounds.some(bound => bound.length !== 8 || bound.readBigInt64LE() % 1000n !== 0n)
-  )
-}
-
-function faultOf(path: string, column: string, syntax: ReaderSyntax): string {
-  return (
-    `${path}: column "${column}" has nanosecond timestamps with a time zone, which SQL and DataFrames would cut to microseconds. ` +
-    `Accept that with ${syntax.call('parquet', { truncateNanoseconds: true })}, or write the files with these times in UTC ` +
-    `and without a zone, as with .dt.tz_convert(None) in pandas`
   )
 }

@@ -16,7 +16,7 @@ import {
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import { asDates, withZones } from '../../duckdb/instants.ts'
-import { LostNanoseconds, withoutZonedNanoseconds } from './lost-nanoseconds.ts'
+import { LostNanoseconds, withoutZonedNanoseconds, zonedNanosecondColumns } from './lost-nanoseconds.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
@@ -31,6 +31,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       path: string
       columns: TypedColumn[]
       instants: string[]
+      zonedNanoseconds: string[]
       empty: Set<string>
       hasRows: boolean
     }
@@ -66,6 +67,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
           path: file.path,
           columns: isZoned ? withZones(columns) : columns,
           instants: columns.filter(each => isInstant(each.type)).map(({ name }) => folded(name)),
+          zonedNanoseconds: inspection.options.truncatesNanoseconds ? [] : zonedNanosecondColumns(described),
           empty: new Set(columns.map(({ name }) => name)),
           hasRows: false,
         }),
@@ -113,6 +115,10 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
       options,
       headOptions: [],
       ...(isZoned && kind.instants.length > 0 && { instants: kind.instants }),
+      ...(kind.zonedNanoseconds.length > 0 && {
+        zonedNanoseconds: kind.zonedNanoseconds,
+        isFrame: inspection.options.syntax.isFrame,
+      }),
       checks: wideningChecks(kind, types).map(printCheck),
     })),
     readingOf,

@@ -106,11 +106,11 @@ describe('a nested JSON key beyond the sample', () => {
     [`max(items[1]->'y')`, 'items.y'],
     [`count(distinct p)`, 'p.z'],
     [`max(p.to_json())`, 'p.z'],
-  ])('gets a warning in %s', async (item, key) => {
-    expect(await warningsOf(item)).toEqual([expect.stringMatching(`key "${key}".*sample_size = -1`)])
+  ])('fails %s', async (item, key) => {
+    await expect(warningsOf(item)).rejects.toThrow(new RegExp(`key "${key}".*sample_size = -1`))
   })
 
-  test('gets no warning where it cannot change the result', async () => {
+  test('is ignored where it cannot change the result', async () => {
     const items = `max(p.x), max(p['x']), max(p->>'x'), max(p->>'w'), max(p.q), max(items[1].x), count(p), sum(len(items))`
     expect(await warningsOf(items)).toEqual([])
   })

@@ -120,17 +120,17 @@ test.each<[string, Files, string, RegExp]>([
   ['broken JSON', among(JSONL, `${JSONL}{"town":}`), `select sum(n) from '/t'`, /Malformed JSON/],
   ['broken JSON with all columns selected', among(JSONL, `${JSONL}{"town":}`), `from '/t'`, /Malformed JSON/],
   ['a new key', among(JSONL, '{"town":"Rome","size":3}'), `from '/t'`, /key "size"/],
+  ['a new field', among('{"a":{"b":1},"c":1}', '{"a":{"d":1},"c":1}'), `select a from '/t'`, /key "a.d"/],
+  ['a number in an empty column', among('town,n\nOslo,\n', CSV), `from ${SAMPLED}`, /is empty in the first/],
+  ['a boolean among fractions', among('{"n":1.5}', '{"n":true}'), `from '/t'`, /has true/],
 ])('the error for %s names the right file among concatenated files', async (_what, files, sql, error) => {
   const { result } = await compared(files, sql)
   expect(result).toMatch(/^\/t\/0034: /)
   expect(result).toMatch(error)
 })
 
-test.each<[string, Files, string]>([
-  ['a value in an empty column', among('town,n\nOslo,\n', CSV), `from ${SAMPLED}`],
-  ['a new field', among('{"a":{"b":1},"c":1}', '{"a":{"d":1},"c":1}'), `select a from '/t'`],
-])('the warning about %s names the right file among concatenated files', async (_what, files, sql) => {
-  const { warnings } = await compared(files, sql)
+test('a warning names the right file among concatenated files', async () => {
+  const { warnings } = await compared(among('{"a":null,"c":1}', '{"a":[1],"c":1}'), `from '/t'`)
   expect(warnings).toContainEqual(expect.stringMatching(/^\/t\/0034: /))
 })
 

@@ -53,6 +53,11 @@ const mesh = createLocal({
         leaf('at', 'TIMESTAMP', 'NANOS', true),
       ],
     ),
+    '/between': fileOf([WHOLE, WHOLE + 1n, WHOLE + 1000n]),
+    '/nested-between': fileOf(
+      [WHOLE, WHOLE + 1n, WHOLE + 1000n].map(at => ({ at })),
+      [{ name: 'Ts', num_children: 1, repetition_type: 'OPTIONAL' }, leaf('at', 'TIMESTAMP', 'NANOS', true)],
+    ),
     '/micros': fileOf([1n], [leaf('Ts', 'TIMESTAMP', 'MICROS', true)]),
     '/no-zone': fileOf(FINE, [leaf('Ts', 'TIMESTAMP', 'NANOS', false)]),
     '/time/ms': fileOf([3_723_123], [leaf('Ts', 'TIME', 'MILLIS', false)]),
@@ -75,6 +80,16 @@ test.each([
 ])('%s is refused for its nanoseconds', async (sql, path) => {
   await expect(rowsOf(sql)).rejects.toThrow(lossIn(path))
 })
+
+test.each(['/between', '/nested-between'])(
+  'nanoseconds between whole bounds are refused in %s',
+  async path => {
+    const count = (options: string) =>
+      rowsOf(`select count(distinct ts) as n from read_parquet('${path}'${options})`)
+    await expect(count('')).rejects.toThrow(/"Ts" has nanosecond timestamps.*truncate_nanoseconds = true/)
+    expect(await count(', truncate_nanoseconds = true')).toEqual([{ n: 2n }])
+  },
+)
 
 test.each([`create table cut as from '/fine'`, `copy (from '/fine') to '/cut.parquet'`])(
   '%s is refused',

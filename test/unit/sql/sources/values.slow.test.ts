@@ -238,8 +238,23 @@ test.each([
   ['VARCHAR', '2024-01-02 10:00:00.123456789', '9999-12-31 00:00:00'],
   ['VARCHAR', '2024-01-02T10:00:00.123456789Z'],
   ['VARCHAR', '10:00:00.123456789'],
-])('nanoseconds in CSV are kept, as %s: %s', async (types, ...rows) => {
-  expect(await ask(column(...rows), `select v from '/t'`)).toEqual({ rows, types, warnings: [] })
+])('nanoseconds in CSV and JSON are kept, as %s: %s', async (types, ...rows) => {
+  for (const content of [column(...rows), rows.map(v => `{"v":"${v}"}\n`).join('')])
+    expect(await ask(content, `select v from '/t'`)).toEqual({ rows, types, warnings: [] })
+})
+
+test('a JSON time with a zone and nanoseconds is a time only if it is declared', async () => {
+  const content = '{"p":{"at":"2024-01-02T10:00:00.123456789Z"}}\n'
+  await expect(ask(content, `select year(p.at) from '/t'`)).rejects.toThrow(/"p.at".*nanoseconds/)
+  const declared = `select year(p.at) from read_json('/t', columns = {p: 'STRUCT("at" TIMESTAMPTZ)'})`
+  expect((await ask(content, declared)).rows).toEqual(['2024'])
+})
+
+test('a nested two-digit year in JSON needs %y', async () => {
+  const read = format =>
+    ask('{"p":{"d":"25/03/24"}}\n', `select p.d from read_json('/t', dateformat = '${format}')`)
+  await expect(read('%d/%m/%Y')).rejects.toThrow(/"p.d" has 25.03.24.*name %y/)
+  expect((await read('%d/%m/%y')).rows).toEqual(['2024-03-25'])
 })
 
 test('a first line of amounts that look like years is read as data, with a warning', async () => {
@@ -353,6 +368,11 @@ describe('a value after the sample for type inference', () => {
   test.each([
     ['5', '19.99', 'v'],
     ['5', 'true', 'v'],
+    ['1.5', 'true', 'v'],
+    ['1e300', 'false', 'v'],
+    ['{"größe":1.5}', '{"größe" : true}', 'v.größe'],
+    ['[{"n":[1.5]}]', '[{"n":[1, false]}]', 'v[].n[]'],
+    ['"2024-01-02T10:00:00Z"', '"2024-01-02T10:00:00.123456789Z"', 'v'],
     ['true', '"NO"', 'v'],
     ['{"price":5}', '{"price":19.99}', 'v.price'],
     ['[{"n":[1]}]', '[{"n":[1,2.5]}]', 'v[].n[]'],
@@ -369,12 +389,36 @@ describe('a value after the sample for type inference', () => {
     ['read_csv', csv('', '100'), /column "v" is empty in the first records.*100.*types = \{'v': 'DOUBLE'\}/],
     ['read_csv', csv('', '"9,50"'), /column "v" is empty in the first records.*decimal_separator/],
     ['read_csv', csv('', '03/25/2024'), /column "v" is empty in the first records/],
-    ['read_csv', csv('1.5', '0.123456789012345678901'), /column "v" has more digits/],
     ['read_json', json('null', '100'), /column "v" is empty in the first records/],
     ['read_json', json('{"a":[]}', '{"a":[9]}'), /column "v.a\[\]" is empty in the first records/],
+  ])('fails %s if its column was empty and it is no text (case %#)', async (reader, content, message) => {
+    await expect(ask(content, last(reader))).rejects.toMatchObject({
+      code: 'SQL_INVALID',
+      message: expect.stringMatching(message),
+    })
+    expect((await ask(content, last(reader, 'sample_size = -1'))).rows).toHaveLength(1)
+  })
+
+  test('is loaded by the type of the table if its column was empty', async () => {
+    await using mesh = createLocal({ files: { '/t': csv('', '100') }, onWarning() {} })
+    await mesh.execute(
+      `create table n (k text, v double); insert into n from read_csv('/t', sample_size = 100)`,
+    )
+    expect(await mesh.sql('select max(v) as v from n').collect()).toEqual([{ v: 100 }])
+  })
+
+  test('that is a boolean does not matter beside the fractions of another key', async () => {
+    const content = json('{"x":1.5,"y":{"x":true}}', '{"x":1,"y":{"x":false}}')
+    expect((await ask(content, last('read_json'))).rows).toEqual([`{'x': 1.0, 'y': {'x': false}}`])
+  })
+
+  test.each([
+    ['read_csv', csv('', '100\nb,a note'), /column "v" is empty in the first records/],
+    ['read_json', json('null', '{"a":1}'), /column "v" is empty in the first records/],
+    ['read_csv', csv('1.5', '0.123456789012345678901'), /column "v" has more digits/],
     ['read_json', json('1.5', '89490200001234567801'), /column "v" has numbers beyond 2\^53/],
   ])(
-    'gets a warning from %s if its column was empty or it loses digits (case %#)',
+    'gets a warning from %s if it may be meant as text or loses digits (case %#)',
     async (reader, content, warning) => {
       expect((await ask(content, last(reader))).warnings).toEqual([expect.stringMatching(warning)])
     },
@@ -394,11 +438,9 @@ describe('a value after the sample for type inference', () => {
     await expect(ask(csv('"1,5"', '1.25'), sql)).rejects.toThrow(`types = {'v': 'VARCHAR'}`)
   })
 
-  test('that is a new field of a returned struct gets a warning', async () => {
+  test('that is a new field of a returned struct is an error', async () => {
     const sql = `select distinct v from read_json('/t', sample_size = 100)`
-    expect((await ask(json('{"a":1}', '{"a":1,"b":2}'), sql)).warnings).toEqual([
-      expect.stringMatching(/key "v.b"/),
-    ])
+    await expect(ask(json('{"a":1}', '{"a":1,"b":2}'), sql)).rejects.toThrow('key "v.b"')
   })
 
   test('does not matter to a query that does not use its column', async () => {
