@@ -9,11 +9,10 @@ import {
   scaleOf,
   type DataType,
 } from '../../rows/types/data-type.ts'
-import { castName, isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { castName, isSameType } from '../../rows/types/duckdb-types.ts'
 import { LOSSES } from '../conversions/losses.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { ELEMENTS, MAP_KEYS, MAP_VALUES, partTypes, stepToField, type Flow } from '../lineage/flows.ts'
-import { isOfFormerView } from '../parser/former-views.ts'
 import { column, isCall, parameterOf, statedType, statesKind, withColumns } from '../parser/nodes.ts'
 import type { Operand } from '../parser/operand-groups.ts'
 import { statedDecimal } from '../parser/stated-decimal.ts'
@@ -28,7 +27,7 @@ import {
 import { inBindOrder, withReplaced, type QueryPart } from '../parser/type-probe.ts'
 import { combinedIn, continues, pinSortKeys } from './combined-values.ts'
 import { combined, DecimalPlaces, roomOf } from './decimal-places.ts'
-import { warnOfLoss, type CheckedQuery } from './loss-warnings.ts'
+import type { CheckedQuery } from './loss-warnings.ts'
 import { OperandTypes } from './operand-types.ts'
 
 /** A value, and the type that it must get. */
@@ -70,11 +69,6 @@ export class CommonNumbers {
         if (this.#mayLosePlaces(group) || (isUnion && this.#mayLoseDigits(group)))
           casts.push(...(await this.#castsOf(group, scope, isUnion)))
       if (casts.length === 0) continue
-      if (isOfFormerView(isOperation ? site : scope)) {
-        const warning = `a view of an earlier release rounds numbers for which it needs ${sqlName(casts[0]![1])}`
-        warnOfLoss(this.#query, `${warning}: create the view again to keep their digits`)
-        continue
-      }
       if (isOperation) pinSortKeys(site)
       await this.#apply(casts, scope)
     }

@@ -19,7 +19,6 @@ import { FAILURE_MARK, failingCondition } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Flow } from '../lineage/flows.ts'
 import type { Binder } from '../parser/binder.ts'
-import { isOfFormerView } from '../parser/former-views.ts'
 import { isRandomCall } from '../parser/functions.ts'
 import {
   argumentsOf,
@@ -86,12 +85,10 @@ export class ComparedColumns {
       const sites = sitesIn(scope)
       const checked = new Set(ownExpressions(sites.filter(isGeneratedCheck)))
       for (const site of sites) {
-        if (isExpression(site) && !checked.has(site) && !isOfFormerView(scope))
-          await this.#checkCast(site, scope)
+        if (isExpression(site) && !checked.has(site)) await this.#checkCast(site, scope)
         for (const group of await this.#groupsOf(site, scope)) {
           if (group.length < 2) continue
           if (mayCast && isExpression(site)) this.#castExactly(group)
-          if (isOfFormerView(scope)) continue
           await this.#checkTexts(group, scope)
         }
       }

@@ -16,7 +16,6 @@ import { LOSSES, lossesOf, type Loss } from '../conversions/losses.ts'
 import { castOperand } from '../conversions/time-casts.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
-import { isOfFormerView } from '../parser/former-views.ts'
 import { argumentsOf, calledName, constant, fieldsOf, operationName, statedType } from '../parser/nodes.ts'
 import { groupsIn, type Operand } from '../parser/operand-groups.ts'
 import {
@@ -70,8 +69,8 @@ export class ComparedTexts {
   async convert(): Promise<void> {
     for (const scope of queriesIn(this.#query.tree))
       for (const site of ownExpressions(Object.values(scope))) {
-        if (!isOfFormerView(scope)) for (const cast of checkedCasts(site)) await this.#checkYears(cast, scope)
-        for (const group of operandsOf(site, scope)) await this.#convertConstants(group, site, scope)
+        for (const cast of checkedCasts(site)) await this.#checkYears(cast, scope)
+        for (const group of operandsOf(site)) await this.#convertConstants(group, site, scope)
       }
     for (const [text, other] of this.#replacements) replaceNode(text, { ...other, alias: text.alias })
   }
@@ -103,7 +102,7 @@ export class ComparedTexts {
     const textsOf = (some: readonly Expression[]): string[] => some.map(each => this.#types.textOf(each)!)
     const report = (loss: Loss, response: Report): Promise<void> => {
       const affected = constants.filter(each => !(loss.roundsDown && mayRoundDown(each, site)))
-      return this.#report(loss, textsOf(affected), to, isOfFormerView(scope) ? 'warn' : response)
+      return this.#report(loss, textsOf(affected), to, response)
     }
     for (const response of REPORTED)
       for (const loss of comparisonLosses(to, response)) await report(loss, response)
@@ -204,13 +203,11 @@ function mayLose(text: string): boolean {
 }
 
 /** The groups of operands that get one type without a written cast. */
-function operandsOf(site: Expression, scope: Query): Operand[][] {
+function operandsOf(site: Expression): Operand[][] {
   const asOperands = (parts: readonly Expression[]): Operand[] => parts.map(part => ({ part }))
   if (site.class === 'BETWEEN') return [asOperands([site.input, site.lower, site.upper])]
   if (isCast(site)) return []
   if (ARITHMETIC.test(calledName(site))) return [asOperands(argumentsOf(site))]
-  // A stored view keeps the rounding of the texts in subqueries' tests and in lists.
-  if (isOfFormerView(scope)) return groupsIn(site).map(asOperands)
   if (site.class === 'SUBQUERY' && site.child)
     return fieldsOf(site.child).map((part, column) => [{ part }, { part: site.subquery.node, column }])
   const groups = SEARCHES.test(calledName(site)) ? [argumentsOf(site)] : groupsIn(site)

@@ -1,7 +1,7 @@
 import { queriesIn, type Query } from './tree.ts'
 
 /**
- * A view that was stored without `sqlVersion` keeps the results that it had. Inlining mixes its text with that of other
+ * A view that was stored without `sqlVersion` keeps the meaning that it had. Inlining mixes its text with that of other
  * views and of the query, so each of its SELECTs carries a mark. A symbol survives copies, and is not printed.
  */
 const FORMER = Symbol('of a view without sqlVersion')

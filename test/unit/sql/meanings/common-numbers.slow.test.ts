@@ -114,11 +114,8 @@ test('the mean of decimals and long integers is the same in every plan', async (
   }
 })
 
-test('a view without sqlVersion keeps its rounded result, until it is created again', async () => {
+test('a view without sqlVersion keeps all places too', async () => {
   const sql = 'select sum(a) as v from d union all select sum(b) from d'
   mesh.files.write('/tables/old/_view.json', JSON.stringify({ version: 1, type: 'view', sql }))
-  expect(await textOf('from old')).toBe('1.25 1.25')
-  expect(warnings.splice(0)).toContainEqual(expect.stringContaining('create the view again'))
-  await mesh.execute(`create or replace view old as ${sql}`)
   expect(await textOf('from old')).toBe('1.2500 1.2549')
 })

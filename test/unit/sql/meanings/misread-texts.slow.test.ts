@@ -83,12 +83,13 @@ describe('a constant with a short year', () => {
     expect([await ids(`select id from t, s where ${asText}`), warnings]).toEqual([[1, 2, 3], []])
   })
 
-  test('is refused in a new view, and keeps its result in one without sqlVersion', async () => {
+  test('is refused in a new view, and in one without sqlVersion until that is replaced', async () => {
     const sql = `select id from t, s where t.day > '${SHORT}' and t.day > date '${SHORT}' and t.day <> s.day`
     await expect(mesh.execute(`create view v as ${sql}`)).rejects.toThrow(REFUSED)
     mesh.files.write('/tables/v/_view.json', JSON.stringify({ version: 1, type: 'view', sql }))
-    expect([await ids('from v'), warnings]).toEqual([[1, 2, 3], [expect.stringContaining(REFUSED)]])
-    await expect(ids(`from v join t using (id) where day > '${SHORT}'`)).rejects.toThrow(REFUSED)
+    await expect(ids('from v')).rejects.toThrow(REFUSED)
+    await mesh.execute(`create or replace view v as select id from t where day >= '${ISO}'`)
+    expect([await ids('from v'), warnings]).toEqual([await ids(`from t where day >= '${ISO}'`), []])
   })
 })
 
@@ -216,12 +217,12 @@ describe('a written cast of a text with a short year', () => {
     expect(hasCheck()).toBe(true)
   })
 
-  test('is refused by a new view, and keeps its result in one without sqlVersion', async () => {
+  test('is refused by a view, also without sqlVersion', async () => {
     const sql = 'select year(day::date)::int + year(try_cast(day as date))::int as id from s'
     await mesh.execute(`create view checked as ${sql}`)
     await expect(mesh.read.table('checked').collect()).rejects.toThrow(ADVISED)
     mesh.files.write('/tables/v/_view.json', JSON.stringify({ version: 1, type: 'view', sql }))
-    expect(await ids('from v')).toEqual([44])
+    await expect(ids('from v')).rejects.toThrow(ADVISED)
   })
 })
 
@@ -337,11 +338,11 @@ describe('a text column with a fraction', () => {
     ])
   })
 
-  test('keeps its result in a view without sqlVersion', async () => {
+  test('is refused in a view without sqlVersion too', async () => {
     await create()
     const sql = 'select id from n where txt = 2'
     mesh.files.write('/tables/v/_view.json', JSON.stringify({ version: 1, type: 'view', sql }))
-    expect(await ids('from v')).toEqual([1, 2, 3])
+    await expect(ids('from v')).rejects.toThrow('would be rounded')
   })
 })
 
