@@ -5,7 +5,7 @@ import { usedInCheck } from './compared-columns.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { OperandTypes } from './operand-types.ts'
 
-const HOUR = /^(?:h|hrs?|hours?)$/
+export const HOUR: RegExp = /^(?:h|hrs?|hours?)$/
 
 /**
  * When clocks go back, DuckDB's `date_trunc` moves a time of the first of the two equal hours forward, into the second.

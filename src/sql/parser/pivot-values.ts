@@ -103,7 +103,7 @@ function placesOfLists(tokens: readonly Token[]): number[] {
 }
 
 /** The outermost tokens of each ON item. */
-function itemsOfOn(tokens: readonly Token[]): Token[][] {
+export function itemsOfOn(tokens: readonly Token[]): Token[][] {
   return tokens.flatMap((token, index) => {
     if (!isWord(token, 'pivot', 'pivot_wider')) return []
     const own = outermost(tokens.slice(index + 1))

@@ -47,6 +47,7 @@ import { outlineOf } from '../planner/steps/step-outline.ts'
 import type { QueryLineage } from '../lineage/query-lineage.ts'
 import type { DateColumn } from '../meanings/day-conversion.ts'
 import { applyCollations, refuseCollations, withCollations } from '../meanings/column-collations.ts'
+import { refuseUncorrectedFaults } from '../meanings/uncorrected-faults.ts'
 import { fileOrigins } from '../meanings/file-origins.ts'
 import { withInstantsAsWritten } from '../meanings/result-instants.ts'
 import { withMeanings } from '../meanings/result-columns.ts'
@@ -334,6 +335,7 @@ class QueryRun {
             throw await bindError(error, statement, this.#binder)
           })
     refuseCollations([...schemas.values()].flat(), reason)
+    refuseUncorrectedFaults(statement.sql, [...schemas.values()].flat(), this.#spec, reason)
     reportFallback(reason, this.#statement.text)
     if (this.#spec.isZoned) {
       const dates: DateColumn[] = []
