@@ -80,7 +80,7 @@ interface BatchSettings {
   inputs: OpenBatch['inputs']
 }
 
-/** The writes that carry the `txn` of one batch. Each table takes one. */
+/** The writes that carry the `txn` of one batch. Each table takes one, which writes without it may follow. */
 export class BatchWrites implements OpenBatch, Disposable {
   readonly txn: Batch['txn']
   readonly inputs: OpenBatch['inputs']
@@ -102,6 +102,8 @@ export class BatchWrites implements OpenBatch, Disposable {
   readonly #withoutTxn = new Map<string, ReadonlySet<WriteEffect>>()
   /** The writes that have the `txn` only because they read the batch. */
   readonly #implicit = new WeakSet<WriteTxn>()
+  /** The calls that have succeeded. */
+  readonly #succeeded = new WeakSet<WriteTxn>()
   #runningCount = 0
 
   constructor(
@@ -140,7 +142,9 @@ export class BatchWrites implements OpenBatch, Disposable {
   async #attempt<T>(given: Txn, call: (txn: WriteTxn) => Promise<T>): Promise<T> {
     const txn = this.#writeTxn(given)
     try {
-      return await call(txn)
+      const result = await call(txn)
+      this.#succeeded.add(txn)
+      return result
     } catch (error) {
       this.#forgetWrites(txn)
       throw error
@@ -182,8 +186,25 @@ export class BatchWrites implements OpenBatch, Disposable {
     const end = (hasFailed: boolean): void => {
       this.#runningCount--
       if (hasFailed) this.#forgetWrites(txn)
+      else this.#succeeded.add(txn)
     }
-    return { txn, end }
+    return { txn, end, admitAsFurther: () => this.#admitFurther(path) }
+  }
+
+  /** Lets a write follow the one that has the `txn`. Until the batch is done, a replay then stops instead of repeating it. */
+  async #admitFurther(path: string): Promise<boolean> {
+    const first = this.#writers.get(path)
+    if (first === undefined || !this.#succeeded.has(first.txn) || this.#refused.has(path)) return false
+    // A replay may write in another order, so the write that it has skipped need not be the one that the table has.
+    if (await first.checked) return false
+    await this.#markPartial(path)
+    return true
+  }
+
+  async #markPartial(path: string): Promise<void> {
+    const known = knownTable(this.#checkpoint, path)
+    if (known !== undefined && known.partialBatch !== this.txn.txnVersion)
+      await updateTable(this.#checkpoint, path, { partialBatch: this.txn.txnVersion })
   }
 
   noteMissingTxn(path: string, effect: WriteEffect): void {
@@ -204,7 +225,7 @@ export class BatchWrites implements OpenBatch, Disposable {
     if (this.#runningCount > 0) throw invalid('the loop went on while a write was running: await each write')
     const { txnVersion } = this.txn
     const tables = this.#checkpoint.state.head.tables.map(table =>
-      this.#writers.has(table.path) ? { ...table, batch: txnVersion } : table,
+      this.#writers.has(table.path) ? { ...table, batch: txnVersion, partialBatch: undefined } : table,
     )
     // Only now is it known which tables a replay needs.
     const keptCount = Math.max(TABLES_MAX, this.#admitted.size)
@@ -227,9 +248,7 @@ export class BatchWrites implements OpenBatch, Disposable {
   async #refuse(path: string): Promise<never> {
     this.#refused.add(path)
     await this.#writers.get(path)?.checked
-    const known = knownTable(this.#checkpoint, path)
-    if (known !== undefined && known.partialBatch !== this.txn.txnVersion)
-      await updateTable(this.#checkpoint, path, { partialBatch: this.txn.txnVersion })
+    await this.#markPartial(path)
     throw secondWrite(path)
   }
 

@@ -91,7 +91,7 @@ export class TableCheck {
     const batch = `batch ${this.#txn.version} of the checkpoint ${this.#checkpoint.name}`
     if (this.#known.partialBatch === this.#txn.version)
       throw this.#invalid(
-        `has only part of ${batch}, because a second write was refused. Combine the writes, and undo the first: ` +
+        `may have only part of ${batch}, which writes it more than once. Combine the writes, and undo those that it has: ` +
           `${this.#howToUndo(found)}. The next run then writes the whole batch`,
       )
     if (isImplicit && found.precedesDeletion === true)
@@ -112,10 +112,14 @@ export class TableCheck {
     const byHand = `revert its rows in one DELETE or MERGE, executed with ${this.#undoOptions()}`
     if (version === undefined) return byHand
     const withChanges = `${byHand}; \`table_changes(${path}, ${version}, ${version})\` lists them`
-    if (!isLastChange) return `RESTORE would lose later writes to the table, so ${withChanges}`
     const name = /^\/tables\/([a-z\d_]+)$/.exec(this.#path)?.[1]
     const drop = name === undefined ? 'remove its directory' : `run \`DROP TABLE "${name}"\``
     const undo = version === 0 ? drop : `run \`RESTORE ${path} VERSION AS OF ${version - 1}\``
+    if (!isLastChange)
+      return (
+        `RESTORE would lose later writes to the table, so ${withChanges} for its first write. ` +
+        `If all later writes are the batch's too, ${undo} instead`
+      )
     return `${undo} before anything else writes the table. If that is not possible, ${withChanges}`
   }
 

@@ -92,6 +92,7 @@ export async function implicitTxn(
   const lent = write.lent ?? wholeBatchReadBy(write)?.lendTxn(path, operation === 'WRITE')
   if (lent === undefined) return undefined
   write.lent = lent
+  if (await lent.admitAsFurther()) return undefined
   if ((await lent.txn.admit?.(path, base, signal)) === true) throw new AlreadyWritten()
   return lent.txn
 }

@@ -46,6 +46,8 @@ export type WriteEffect = 'keeps' | 'updates' | 'removes'
 /** The `txn` of a batch, in the hands of one write whose call has none. */
 export interface LentTxn {
   txn: WriteTxn
+  /** Call it before the commit. @returns true if an earlier write has used the `txn` on its table, so that it goes without */
+  admitAsFurther(): Promise<boolean>
   end(hasFailed: boolean): void
 }
 

@@ -123,14 +123,41 @@ test('a replay stops if rows were deleted after the write, and goes on after the
   expect(await loop.rows()).toEqual([1])
 })
 
-test('a second write of the batch to one table is refused', async () => {
-  await using loop = await start()
+describe('a second write of the batch to one table', () => {
   const twice: Body = async (mesh, paths) => {
     await append(mesh, paths)
     await insert(mesh, paths)
   }
-  await expect(loop.load(twice)).rejects.toThrow('writes /tables/t twice')
-  expect(await loop.rows()).toEqual([1])
+  async function restore(loop: Awaited<ReturnType<typeof start>>): Promise<void> {
+    const error = await loop.load(twice).catch(error => error)
+    expect(error).toMatchObject({ code: 'CHECKPOINT_INVALID' })
+    await loop.mesh.execute(/`(RESTORE .*?)`/.exec(error.message)![1]!)
+  }
+
+  test('follows the first in each batch', async () => {
+    await using loop = await start()
+    await loop.load(twice)
+    loop.mesh.files.write('/in/b.jsonl', '{"n":2}\n')
+    await loop.load(twice)
+    expect([await loop.rows(), loop.warnings]).toEqual([[1, 1, 2, 2], []])
+  })
+
+  test('stops a replay until the writes are undone', async () => {
+    await using loop = await start()
+    await loop.load(twice, true)
+    await restore(loop)
+    await loop.load(twice)
+    expect(await loop.rows()).toEqual([1, 1])
+  })
+
+  test('is refused in a replay that has skipped the first', async () => {
+    await using loop = await start()
+    await loop.load(insert, true)
+    await expect(loop.load(twice)).rejects.toThrow('writes /tables/t twice')
+    await restore(loop)
+    await loop.load(twice)
+    expect(await loop.rows()).toEqual([1, 1])
+  })
 })
 
 test.each([
