@@ -198,7 +198,10 @@ export class ExpressionResolver {
     const key = constantValue(operands[1])
     const result = rule.result({ values, first, second, key, names: operands.map(nameOf) })
     const returnsValues = result.some(({ how }) => how === 'passed' || how === 'unknown')
-    if (accepts === 'combined') this.uses.addCombined(values)
+    if ((name === 'min' || name === 'max') && operands.length === 1) {
+      this.uses.addOperand(operands[0]!, first)
+      this.uses.extremes.set(operands[0]!, call)
+    } else if (accepts === 'combined') this.uses.addCombined(values)
     else if (accepts === 'none' && returnsValues) this.uses.addRead(values)
     else if (accepts !== 'all')
       for (let at = accepts === 'first' ? 1 : 0; at < values.length; at++)

@@ -153,6 +153,7 @@ export class QueryLineage {
     const hasOtherKey = sortKeysOf(query).some(
       key => positionOf(key) === undefined && !findColumn(columns, folded(bareName(key) ?? '')),
     )
+    this.uses.comparesBranches ||= !keepsAllRows
     if (hasOtherKey) this.uses.addRead(valuesOf(columns))
     else if (!keepsAllRows) this.uses.addKeys(valuesOf(columns))
     this.#modifiers(query, columns, { ...NO_INPUTS, columns, outer })

@@ -16,6 +16,10 @@ export class Uses {
   readonly comparisons: ValueLineage[] = []
   /** The expressions that the query computes with, so that a cast around them would change no other value. */
   readonly operands = new Map<Expression, ValueLineage>()
+  /** The calls of `min` and `max`, by their argument. That is among the operands, although the call passes it on. */
+  readonly extremes = new Map<Expression, Expression>()
+  /** A set operation tells the values of its branches apart, as all but UNION ALL do. */
+  comparesBranches = false
   /** The uses that are neither operands nor keys. */
   readonly #typed = new Map<Source, Set<Flow>>()
   readonly #read = new Map<Source, Set<Flow>>()

@@ -1,7 +1,13 @@
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { declaration, mayBeRespelled, withType } from '../delta/write/file-text.ts'
 import { lacksValues } from '../delta/write/wider-types.ts'
-import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
+import {
+  isInstant,
+  isJsNumber,
+  VARCHAR,
+  type DataType,
+  type TypedColumn,
+} from '../../rows/types/data-type.ts'
 import {
   contains,
   NO_ORIGINS,
@@ -86,10 +92,12 @@ class QueryOrigins implements ColumnOrigins {
   async isFixed(value: FileValue, action: ActionContext): Promise<boolean> {
     if (await this.#isUsed(value, action)) return true
     // As text, it would turn the other branches of a union into text, in DuckDB's spelling.
+    const typed = withType(value)
+    const mayPrint = typed !== undefined && mayBeRespelled(typed) && !this.#lineage.uses.comparesBranches
     for (const branch of this.#branchesWith(value)) {
       if (branch.type?.kind === 'text') continue
       const others = this.#carriedBy(branch)
-      if (others.length === 0) return true
+      if (others.length === 0 && !(mayPrint && isPrintedAsStored(branch.type))) return true
       for (const other of others) if (await this.#isUsed(other, action)) return true
     }
     return false
@@ -153,6 +161,11 @@ class QueryOrigins implements ColumnOrigins {
       }
     })
   }
+}
+
+/** Whether a cast to text spells such values as a write to a text column does. */
+function isPrintedAsStored(type: DataType | undefined): boolean {
+  return type === undefined || !(isInstant(type) || isJsNumber(type))
 }
 
 /** Where a value is in a column that has these. */

@@ -2,7 +2,7 @@ import { isInstant, TIMESTAMPTZ, type DataType } from '../../rows/types/data-typ
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { candidatesOf, isOfOneType, partTypes, type Flow } from '../lineage/flows.ts'
 import type { Binder } from '../parser/binder.ts'
-import { withColumns } from '../parser/nodes.ts'
+import { isCall, withArguments, withColumns } from '../parser/nodes.ts'
 import { replaceNode, type Query } from '../parser/tree.ts'
 import { lineageOf, type QueryInputs, type TableSchemas } from './typed-lineage.ts'
 
@@ -15,7 +15,12 @@ interface QueryWithTexts {
   inferred: TableSchemas
 }
 
-/** A file's value that is read as text gets its inferred type where the query computes with it: `v > 1` → `v::DOUBLE > 1`. */
+/**
+ * A file's value that is read as text gets its inferred type where the query computes with it:
+ *
+ *   v > 1   →  v::DOUBLE > 1
+ *   max(v)  →  arg_max(v, v::DOUBLE)
+ */
 export async function castTextOperands({
   tree,
   binder,
@@ -30,11 +35,19 @@ export async function castTextOperands({
     for (const step of from) read = read && partTypes(read).get(step)
     return read?.kind === 'text'
   }
-  for (const [operand, value] of lineageOf(tree, inferred, spec).uses.operands) {
+  const { operands, extremes } = lineageOf(tree, inferred, spec).uses
+  for (const [operand, value] of operands) {
     const type = isOfOneType(value) ? candidatesOf(value).find(isReadAsText)?.type : undefined
     if (type === undefined) continue
     // A cast to TIMESTAMP would drop the offset.
     const cast = await binder.expression(`x::${sqlName(isInstant(type) ? TIMESTAMPTZ : type)}`)
-    replaceNode(operand, { ...withColumns(cast, { x: operand }), alias: operand.alias })
+    const typed = withColumns(cast, { x: operand })
+    const call = extremes.get(operand)
+    if (isCall(call))
+      replaceNode(
+        call,
+        withArguments({ ...call, function_name: `arg_${call.function_name}` }, [operand, typed]),
+      )
+    else replaceNode(operand, { ...typed, alias: operand.alias })
   }
 }

@@ -132,10 +132,10 @@ describe('a step that uses an inferred type', () => {
   })
 
   test.each([
-    'insert into t by name select 2 as id, max(v) as v from FILE',
+    'insert into t by name select 2 as id, greatest(v, 1) as v from FILE',
     'insert into t by name select id, coalesce(v, 0) as v from FILE',
     'insert into t (id, v) select id, v from FILE order by 2 limit 1',
-    'insert into t (id, v) select id, v from FILE union all select 3, 0.5',
+    'insert into t (id, v) select id, v from FILE except select 3, 0.5',
     'merge into t using FILE s using (id) when not matched and s.v::double > 2 then insert *',
   ])('is refused if it cannot pass on the text, until a type is declared: %s', async sql => {
     const { mesh, stored } = await local(TABLE, files)

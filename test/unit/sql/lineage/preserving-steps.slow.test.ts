@@ -12,6 +12,7 @@ const mesh = createLocal({
   files: {
     '/a.csv': 'id,v\n1,1.10\n',
     '/text.csv': 'id,v\n3,1.2.0\n',
+    '/two.csv': 'id,v\n1,9.50\n1,10.20\n',
     '/whole.csv': 'id,v\n2,3\n',
     '/list.json': '{"id":1,"l":["2026-03-02T14:30:00+02:00"]}',
   },
@@ -41,6 +42,8 @@ const SQL_STEPS = {
   'a subquery': 'select id, (select v from s i where i.id = o.id) as v from s o',
   'a pattern': `select columns('id|v') from s`,
   'a group': 'select id, any_value(v) as v from s group by 1',
+  'a maximum': 'select id, max(v) as v from s group by 1 having min(v) <= max(v)',
+  'a minimum in a window': 'select id, min(v) over () as v from s',
   'a struct': `select x.* from (select {id: id, v: v} as x from s)`,
   'a whole row': `select unnest(r) from (select s as r from s)`,
   'a list of structs': `select unnest(l, recursive := true) from (select list({id: id, v: v}) as l from s)`,
@@ -51,6 +54,7 @@ const FRAME_STEPS = {
   'a rename': df => df.select(e => ({ id: e.id, w: e.v })).select(e => ({ id: e.id, v: e.w })),
   'a union': df => df.unionByName(df.where(e => e.id.eq(2))),
   'a join': df => df.join(df.select('id'), 'id', 'left'),
+  'a maximum': df => df.groupBy('id').agg(e => ({ v: e.v.max() })),
   'a sort': df => df.orderBy('id'),
   'a struct': df =>
     df.withColumns(e => ({ v: struct({ w: e.v }) })).withColumns(e => ({ v: e.v.field('w') })),
@@ -170,6 +174,13 @@ describe('nested instants', () => {
 test.each([
   [`select {w: v} from '/a.csv'`, 'struct(w text)', [{ w: '1.10' }]],
   [`select list(v) from '/a.csv'`, 'text[]', [['1.10']]],
+  [`select max(v) from '/two.csv'`, 'text', ['10.20']],
+  [`select min(distinct v) filter (v > 0) from '/two.csv' order by max(v)`, 'text', ['9.50']],
+  [
+    `select v from '/a.csv' where v > 1 union all select 2.5 union all select 3`,
+    'text',
+    ['1.10', '2.5', '3'],
+  ],
   [`select {w: v} from '/a.csv'`, 'text', ['{"w":1.1}']],
   [`select unnest(l) from '/list.json'`, 'text', ['2026-03-02T14:30:00+02:00']],
   [
@@ -181,6 +192,16 @@ test.each([
   const name = newName()
   await mesh.execute(`create table ${name} (v ${type}); insert into ${name} ${sql}`)
   expect(await mesh.sql(`from ${name} order by v`).collect()).toEqual(values.map(v => ({ v })))
+})
+
+test('a union with the numbers of a table keeps the text of a file, unless it compares them', async () => {
+  const name = newName()
+  await mesh.execute(`create table ${name} (v text); create table numbers as select 1.1::double as v`)
+  await mesh.read.csv('/a.csv').select('v').unionByName(mesh.read.table('numbers')).saveAsTable(name, APPEND)
+  await expect(
+    mesh.execute(`insert into ${name} select v from '/a.csv' except from numbers`),
+  ).rejects.toThrow('may differ from that of the files')
+  expect(await mesh.sql(`from ${name} order by v`).collect()).toEqual([{ v: '1.1' }, { v: '1.10' }])
 })
 
 test('MERGE keeps the text of a value that it only chooses', async () => {
