@@ -159,16 +159,23 @@ function agreedTypes(schemas: readonly TypedColumn[][]): Map<string, DataType> {
   for (const [name, columns] of Map.groupBy(schemas.flat(), column => column.name)) {
     const types = columns.map(({ type }) => withWiderItems(type))
     const first = types[0]!
-    const common = types.every(type => isSameType(first, type)) ? first : commonDecimal(types)
+    const common = types.every(type => isSameType(first, type)) ? first : commonNumber(types)
     if (common !== undefined && isDeclarable(common)) agreed.set(name, common)
   }
   return agreed
 }
 
-/** The decimal with the digits and places of all these. The writer refuses a value that needs more than 38 digits. */
-function commonDecimal(types: readonly DataType[]): DataType | undefined {
+/** The type with the digits and places of all these numbers. The writer refuses a value that needs more than 38 digits. */
+function commonNumber(types: readonly DataType[]): DataType | undefined {
+  const integers = types.filter(type => type.kind === 'integer')
+  if (integers.length === types.length)
+    return integers.every(({ isSigned }) => isSigned)
+      ? integers.toSorted((a, b) => b.bits - a.bits)[0]
+      : undefined
+  if (types.every(type => type.kind === 'float' || (type.kind === 'integer' && type.bits <= 32)))
+    return DOUBLE
   const exact = types.filter(type => type.kind === 'decimal' || type.kind === 'integer')
-  if (exact.length < types.length || !exact.some(({ kind }) => kind === 'decimal')) return undefined
+  if (exact.length < types.length) return undefined
   const scale = Math.max(...exact.map(scaleOf))
   return decimalType(Math.min(Math.max(...exact.map(wholeDigitsOf)) + scale, DECIMAL_DIGITS_MAX), scale)
 }

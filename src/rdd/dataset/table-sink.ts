@@ -34,7 +34,7 @@ export interface TableSaveOptions extends ActionOptions {
    * What happens if the table exists:
    * - `'errorIfExists'` fails with ALREADY_EXISTS.
    * - `'append'` adds the rows. Columns are matched by name, and missing ones are NULL.
-   * - `'overwrite'` replaces the rows and the columns, and warns if a column loses its type or NOT NULL. Earlier
+   * - `'overwrite'` replaces the rows and the columns, of which those that stay keep their type and NOT NULL. Earlier
    *   versions stay readable until VACUUM.
    * - `'overwritePartitions'` replaces the partitions that get rows. Columns are matched as for an append.
    * - `'ignore'` saves nothing.

@@ -51,7 +51,7 @@ function structFields(members: readonly TypedColumn[], column?: string): Field[]
 function endsWithoutValues(type: DataType): boolean {
   if (type.kind === 'list') return endsWithoutValues(type.item)
   if (type.kind === 'map') return endsWithoutValues(type.key) || endsWithoutValues(type.value)
-  return type.kind === 'text' && type.meaning === 'no-values'
+  return 'meaning' in type && type.meaning === 'no-values'
 }
 
 export function deltaTypeOf(type: DataType, column: string): DeltaType {

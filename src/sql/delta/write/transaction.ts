@@ -33,6 +33,8 @@ import { hasPath, withNewTypes, type NewType } from './type-paths.ts'
 import { checkTyped, hasUntypedColumns, mayBeNull, NarrowTable, UNTYPED_MARK } from './wider-types.ts'
 import { recordCommit } from '../read/stale-reads.ts'
 import type { WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
+import { hasWrittenValue } from './written-values.ts'
 import { locateFiles } from '../read/data-files.ts'
 import type { Fences, WriteState } from './write-txn.ts'
 import { descriptorsOf, withVector } from './written-vectors.ts'
@@ -217,20 +219,23 @@ export class Transaction implements Disposable {
   async #save(rows: TableRows, schema: TableSchema, layout: TableFiles): Promise<number> {
     const { folder, written } = await this.#runJob(rows, layout)
     const adds = addsOf(folder, written, schema)
+    for (const add of adds) this.adds.push(add)
+    const isFilled = (field: Field): Promise<boolean> =>
+      hasWrittenValue(this.written(schema), adds, field, this.#context)
     if (hasUntypedColumns(this.#base)) {
-      const typed = rows.columns.flatMap(({ type }, at) => {
+      const typed: TypedColumn[] = []
+      for (const [at, { type }] of rows.columns.entries()) {
         const field = layout.targets[at]
-        if (field === undefined || !(UNTYPED_MARK in field.metadata)) return []
-        const isTyped = !mayBeNull(type) || adds.some(add => statisticsOf(field)(add).min !== undefined)
-        return isTyped ? { name: field.name, type } : []
-      })
+        if (field === undefined || !(UNTYPED_MARK in field.metadata)) continue
+        if (!mayBeNull(type) || (await isFilled(field))) typed.push({ name: field.name, type })
+      }
       checkTyped(this.#base!, typed)
     }
-    for (const add of adds) this.adds.push(add)
     for (const { field, type } of layout.given) {
       const warning = numbersWarning(this.#path, field, type) ?? booleansWarning(this.#path, field, type)
-      // A NULL literal is described as INTEGER.
-      if (warning !== undefined && adds.some(add => hasValues(add, field))) this.#warnOfText(field, warning)
+      if (warning === undefined) continue
+      if (mayBeNull(type) ? await isFilled(field) : adds.some(add => hasValues(add, field)))
+        this.#warnOfText(field, warning)
     }
     for (const name of adds.length === 0 ? [] : layout.localized)
       this.#warnings.add(

@@ -66,7 +66,9 @@ export async function jsonColumns(
   const formatted = await applyFormats(shape.leaves, sample, context)
 
   const corrected = [...inferred, ...formatted.checks]
-  const columns = markEmptyColumns(retyped(shape, corrected), inferred, [sample])
+  const columns = markEmptyColumns(retyped(shape, [...corrected, ...emptyParts(inferred)]), inferred, [
+    sample,
+  ])
   return {
     columns: columns.map(column => typedLikeDates(column, days, isZoned)),
     readFor: checks => retyped(shape, [...corrected, ...parsedFromText(checks)]),
@@ -125,6 +127,15 @@ async function applyFormats(
 /** The leaves that tasks read as text, to parse and check them. */
 function parsedFromText(checks: readonly TypedCheck[]): Leaf[] {
   return checks.filter(({ kind }) => kind === 'parsed').map(check => ({ ...check, type: VARCHAR }))
+}
+
+/** The nested leaves that have no value in any file, with a type that says so. */
+function emptyParts(inferred: readonly InferredColumn[]): Leaf[] {
+  return inferred.flatMap(({ column, path, type, isEmpty, sample }): Leaf[] =>
+    isEmpty && sample.isComplete && path.length > 0 && type.kind === 'json'
+      ? [{ column, path, type: { ...type, meaning: 'no-values' } }]
+      : [],
+  )
 }
 
 /** The columns with the types of these leaves. Of several for one place, the last counts. */

@@ -96,6 +96,37 @@ describe('a column that had only nulls', () => {
   })
 })
 
+describe('a value that a save has left untyped', () => {
+  const WIDE = Object.fromEntries(Array.from({ length: 32 }, (_, at) => [`c${at}`, at]))
+
+  test.each([
+    ['as a partition column', { id: 1 }, { partitionBy: 'n' }],
+    ['beyond the statistics', WIDE, {}],
+  ])('takes INTEGER from a value but not from NULL, %s', async (_, others, options) => {
+    await mesh.parallelize([{ ...others, n: null }]).saveAsTable('t', options)
+    await mesh.execute('insert into t (n) select null')
+    expect((await typesOf('t')).at(-1)).toBe('VARCHAR')
+    await mesh.execute('insert into t (n) select unnest([9, 10])')
+    expect((await typesOf('t')).at(-1)).toBe('INTEGER')
+    expect(await valuesOf('select max(n) from t')).toEqual([10])
+  })
+
+  test('takes its first type within a list or struct of JSON files', async () => {
+    mesh.files.write('/a.json', '{"tags":[],"item":{"n":null,"id":1}}')
+    mesh.files.write('/b.json', '{"tags":[9,10],"item":{"n":9,"id":2}}')
+    await mesh.read.json('/a.json').saveAsTable('t')
+    await mesh.execute(`create table u as from '/a.json'`)
+    for (const path of ['/a.json', '/b.json', '/a.json']) {
+      await mesh.read.json(path).saveAsTable('t', APPEND)
+      await mesh.execute(`insert into u from '${path}'`)
+    }
+    for (const table of ['t', 'u']) {
+      expect(await typesOf(table)).toEqual(['BIGINT[]', 'STRUCT(n BIGINT, id BIGINT)'])
+      expect(await valuesOf(`select max(list_max(tags))::int from ${table}`)).toEqual([10])
+    }
+  })
+})
+
 test('a union of RDDs saves the decimal that holds both', async () => {
   await mesh.execute(
     'create table a as select 1234.5::decimal(9,1) x; create table b as select 0.125::decimal(4,3) x',
@@ -103,6 +134,14 @@ test('a union of RDDs saves the decimal that holds both', async () => {
   await mesh.table('a').union(mesh.table('b')).saveAsTable('t')
   expect(await typesOf('t')).toEqual(['DECIMAL(11,3)'])
   expect(await valuesOf('select sum(x)::varchar from t')).toEqual(['1234.625'])
+})
+
+test('a union of RDDs saves the wider of two types of numbers', async () => {
+  await mesh.execute(
+    'create table a as select 1::smallint n, 0.5::float x; create table b as select 2::int n, 16777217::int x',
+  )
+  await mesh.table('a').union(mesh.table('b')).saveAsTable('t')
+  expect([await typesOf('t'), warnings]).toEqual([['INTEGER', 'DOUBLE'], []])
 })
 
 test('a Date in a text column keeps its zone, and finds its row again', async () => {
