@@ -12,7 +12,7 @@ import { runsUserCode } from '../../../rdd/lineage/user-code.ts'
 import { FAULTS_SHOWN_MAX, type ResultRules } from '../../../rdd/plan/result-rules.ts'
 import { containsKind, isScalar, VARCHAR } from '../../../rows/types/data-type.ts'
 import type { ColumnTypes } from '../../../rows/types/declared-types.ts'
-import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
+import { fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { loadSnapshot } from '../../delta/log/table-log.ts'
 import type { Destination } from '../../../rdd/plan/destination.ts'
@@ -159,14 +159,6 @@ export async function soundRows(
     { op: 'flatMap', fn: builtin('soundRows', [], [batch.key, oddKeys]) },
   ])
   const seen = schemaOf(parts.flatMap(part => part.summaries))
-  for (const [name, kind] of seen.columns) {
-    const type = fieldNamed(table?.fields ?? [], name)?.type
-    if (kind === 'string' && typeof type === 'object' && isStored(name) && !declared.includes(name))
-      dataset.environment.onWarning(
-        `newRows(): column "${name}" of ${destination.path} is ${duckTypeOf(type)}, so the texts that results have for it ` +
-          `are parsed, and '[see above, sorry]' would become a list of two: convert them in the function`,
-      )
-  }
   const held = stack.move()
   return {
     seen,
