@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { succeeds } from './fallbacks.ts'
+import { orUndefined, succeeds } from './fallbacks.ts'
 
 /**
  * The eight types of `Temporal` as values. Node neither clones, compares nor prints their content, so all of that comes
@@ -91,7 +91,7 @@ export const TEMPORAL_TYPES: readonly TemporalType[] = [
     print: isoText,
     parse: text => Temporal.PlainDate.from(text),
     key: value => dateKey(isoText(value)),
-    nanoseconds: value => value.toZonedDateTime('UTC').epochNanoseconds,
+    nanoseconds: utcNanoseconds,
   } satisfies TemporalType<Temporal.PlainDate>,
   {
     name: 'PlainDateTime',
@@ -100,7 +100,7 @@ export const TEMPORAL_TYPES: readonly TemporalType[] = [
     print: isoText,
     parse: text => Temporal.PlainDateTime.from(text),
     key: value => dateKey(isoText(value)),
-    nanoseconds: value => value.toZonedDateTime('UTC').epochNanoseconds,
+    nanoseconds: utcNanoseconds,
   } satisfies TemporalType<Temporal.PlainDateTime>,
   {
     name: 'PlainTime',
@@ -228,6 +228,14 @@ export function inspectTemporalValues(): void {
 
 function nanosecondsOf(value: TemporalValue): bigint {
   return temporalType(value).nanoseconds?.(value) ?? 0n
+}
+
+/** The first and the last day of these types reach beyond the instants. */
+function utcNanoseconds(value: Temporal.PlainDate | Temporal.PlainDateTime): bigint {
+  const exact = orUndefined(() => value.toZonedDateTime('UTC').epochNanoseconds)
+  if (exact !== undefined) return exact
+  const days = value.withCalendar('iso8601').year < 0 ? 1 : -1
+  return value.add({ days }).toZonedDateTime('UTC').epochNanoseconds - BigInt(days) * DAY_NS
 }
 
 function roundedDown(count: bigint, unit: bigint): bigint {

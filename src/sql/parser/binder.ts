@@ -177,7 +177,10 @@ function remember(sql: string, json: string): { tree: Query; json: string } | un
 }
 
 function treeOf(sql: string, json: string): Query | undefined {
-  if (json === '') throw sqlInvalid(`a constant such as b'01' is not supported: write '01'::BIT`)
+  if (json === '')
+    throw sqlInvalid(
+      `a constant such as b'01', or an integer beyond 128 bits, is not supported: write it as a text with a cast, as in '01'::BIT or '123'::BIGNUM`,
+    )
   const tree = writtenTree(sql, json.replaceAll(UNUSED_FIELDS, ''))
   return tree && normalized(tree)
 }

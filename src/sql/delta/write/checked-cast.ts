@@ -80,7 +80,7 @@ const AS_LIST =
   ', because it is not JSON: to split it at its commas, cast it, or declare the type in its reader'
 const NANOSECONDS =
   `has nanoseconds. To accept their loss, declare the column's type in the reader, or cast the value to TIMESTAMP, ` +
-  `or with a zone to TIMESTAMPTZ. A VARCHAR column keeps them`
+  `or with a zone to TIMESTAMPTZ. To keep them, cast it to VARCHAR for a column of that type`
 const WITH_USING = ': give the new values with USING'
 
 /** @throws SQL_INVALID where no value could fit */

@@ -175,6 +175,13 @@ describe('parameters', () => {
     expect(warnings).toEqual([])
   })
 
+  test('reach to the first and the last day', async () => {
+    const values = [new PlainDate(-271_821, 4, 19), new PlainDate(275_760, 9, 13).toPlainDateTime('23:59')]
+    expect(await rows('select $1::text, $2::text', { values })).toEqual([
+      ['271822-04-19 (BC)', '275760-09-13 23:59:00'],
+    ])
+  })
+
   test('find the row that was saved from the same value', async () => {
     const at = Instant.from('2025-06-01T10:00:00.123456789Z')
     await mesh.execute('create table t as select $at as ts, $day as day', { values: { at, day } })
