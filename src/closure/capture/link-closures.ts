@@ -1,5 +1,4 @@
 import type { ClosureLinks } from '../closure-graph.ts'
-import type { Access } from '../state/access.ts'
 import type { ProgramPath } from '../worker-modules.ts'
 import { sharedVariables, type VariableSite } from './variable-identity.ts'
 
@@ -7,8 +6,6 @@ export interface TracedVariable extends VariableSite {
   /** The function's node, and the variable's index in its captures. */
   node: number
   capture: number
-  /** Absent if the function only reads the variable. */
-  access?: Access | undefined
 }
 
 /** Records which of the program's objects and variables a closure was copied from, as input for `linkClosures`. */

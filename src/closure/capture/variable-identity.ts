@@ -1,5 +1,6 @@
 import { orUndefined } from '../../base/fallbacks.ts'
 import type { ClosureScope, InspectedLocation } from '../function-inspector.ts'
+import type { Access } from '../state/access.ts'
 import { ScriptSyntax, type Declaration } from '../syntax/script-syntax.ts'
 import { textOf } from '../value-shape.ts'
 
@@ -25,6 +26,8 @@ export interface VariableSite {
   order: number
   /** The function reads it as a member of `import * as`. */
   isMember: boolean
+  /** Absent if the function only reads the variable. */
+  access?: Access | undefined
   /** @throws CLOSURE_REFUSED */
   refuse(reason: string): never
 }
@@ -70,11 +73,12 @@ function mayBeSameBinding(left: VariableSite, right: VariableSite): boolean {
   return left.scopes.every(({ type, variables }, i) => {
     const other = right.scopes[i]
     if (type !== other?.type) return false
-    if (TOP_LEVEL.test(type)) return true
-    const isSame = (name: string): boolean =>
-      Object.is(valueIn(variables, name), valueIn(other.variables, name))
-    return Object.keys(variables).every(isSame)
+    return TOP_LEVEL.test(type) || hasSameValues(variables, other.variables)
   })
+}
+
+function hasSameValues(left: object, right: object): boolean {
+  return Object.keys(left).every(name => Object.is(valueIn(left, name), valueIn(right, name)))
 }
 
 function valueIn(variables: object, name: string): unknown {
@@ -96,24 +100,39 @@ function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly Va
     .map(run => run.map(({ use }) => use))
 }
 
+interface FactoryCall {
+  node: object
+  /** The functions in the scope that holds its results. They tell the rounds of a loop apart. */
+  functions: object
+}
+
+function isSameCall({ call: left }: Declared, { call: right }: Declared): boolean {
+  return left?.node === right?.node && hasSameValues(left?.functions ?? {}, right?.functions ?? {})
+}
+
 /** The factory call that returned this use's function, if a declaration shows it: `const next = counter()`. */
-function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | undefined {
+function factoryCall(use: VariableSite, all: readonly VariableSite[]): FactoryCall | undefined {
   const named = all.find(({ value, isMember }) => value === use.fn && !isMember)
   if (named?.location === undefined) return undefined
   const { name, location, fn } = named
   const call = ScriptSyntax.of(location.scriptId)?.declaration(name, location, textOf(fn).length).madeBy
-  return call?.callee.type === 'Identifier' && use.scopes[0]?.type === `Closure (${call.callee.name})`
-    ? call
-    : undefined
+  if (call?.callee.type !== 'Identifier' || use.scopes[0]?.type !== `Closure (${call.callee.name})`)
+    return undefined
+  const { variables = {} } = named.scopes[0] ?? {}
+  const values = Object.keys(variables).map(each => [each, valueIn(variables, each)])
+  return {
+    node: call,
+    functions: Object.fromEntries(values.filter(([, value]) => typeof value === 'function')),
+  }
 }
 
-type Declared = Declaration & { use: VariableSite; call: object | undefined }
+type Declared = Declaration & { use: VariableSite; call: FactoryCall | undefined }
 
 /** Groups the uses of one declaration by the activation of its scope, such as a factory call, that created them. */
 function byActivation<Use extends Declared>(uses: Use[]): Use[][] {
   if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
-  const calls = Map.groupBy(uses, ({ call }) => call)
-  if (!calls.has(undefined) && !calls.values().some(spansActivations)) return [...calls.values()]
+  const calls = uses.every(({ call }) => call !== undefined) ? partition(uses, isSameCall) : undefined
+  if (calls !== undefined && !calls.some(spansActivations)) return calls
   if (!spansActivations(uses)) return mayBeOfTwoCalls(uses) ? uses[0]!.use.refuse(UNCERTAIN) : [uses]
   const functions = [...Map.groupBy(uses, ({ use }) => use.fn).values()]
   const sites = new Set(uses.map(({ site }) => site)).size
@@ -130,9 +149,10 @@ function byActivation<Use extends Declared>(uses: Use[]): Use[][] {
   return isRegular && !runs.some(spansActivations) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
 }
 
-/** Whether a factory has returned several of the functions, and nothing shows that it has done so in one call. */
+/** Whether a factory has returned several of the functions, or made them in a loop, and nothing shows that it has done so in one call. */
 function mayBeOfTwoCalls(uses: readonly Declared[]): boolean {
-  const returned = uses.filter(({ isReturned }) => isReturned).map(({ use }) => use)
+  const isOfLoop = uses.some(({ isMadeOnce }) => !isMadeOnce) && mayMixCalls(uses)
+  const returned = uses.filter(({ isReturned }) => isReturned || isOfLoop).map(({ use }) => use)
   const [first] = returned
   if (first === undefined || !hasSeveralFunctions(returned)) return false
   if (isOfOnlyCall(uses[0]!)) return false
@@ -140,6 +160,13 @@ function mayBeOfTwoCalls(uses: readonly Declared[]): boolean {
   // Scopes with equal values are one if a value is a function that the call has made.
   const { variables = {} } = first.scopes[0] ?? {}
   return !Object.keys(variables).some(name => uses.some(({ use }) => use.fn === valueIn(variables, name)))
+}
+
+/** Whether the script evidently runs the variable's scope several times. It does no harm if its calls share a cache. */
+function mayMixCalls(uses: readonly Declared[]): boolean {
+  if (uses.every(({ use }) => !use.assigned || use.access?.isCache === true)) return false
+  const { use, scope } = uses[0]!
+  return ScriptSyntax.of(use.location?.scriptId ?? '')?.isCalledRepeatedly(scope) === true
 }
 
 /** Other scripts can call the functions of a REPL's cell, so only a file shows all calls. */

@@ -1,7 +1,7 @@
 import type { AnyNode, CallExpression, Identifier, Literal, Program } from 'acorn'
 import { setBounded } from '../../base/maps.ts'
 import { scopesOf, type Scopes, type Variable } from './scopes.ts'
-import { childrenOf, parseProgram } from './simple-syntax.ts'
+import { childrenOf, memberName, parseProgram } from './simple-syntax.ts'
 import { sitesOf, type Site } from './sites.ts'
 import { inspector, type InspectedLocation } from '../function-inspector.ts'
 
@@ -24,6 +24,8 @@ export interface Declaration {
 }
 
 const REPEATING = /Function|Class|^(For|While|DoWhile)/
+const LOOP = /^(For|While|DoWhile)/
+const ITERATING = /^(map|flatMap|forEach|reduce|from)$/
 const LINE_END = /\r\n|[\n\r\u2028\u2029]/g
 /** The capacity of the cache of parsed scripts. */
 const SCRIPTS_MAX = 16
@@ -112,6 +114,21 @@ export class ScriptSyntax {
     return true
   }
 
+  /** Whether the script names the function around a scope twice, in a loop, or as a callback of `map` and its like. */
+  isCalledRepeatedly(scope: AnyNode): boolean {
+    const sites = new Map(sitesOf(this.#program).map(site => [site.node, site]))
+    const owner = sites.get('params' in scope ? scope : (sites.get(scope)?.owner ?? scope))
+    const declared = owner?.parent?.node.type === 'VariableDeclarator' ? owner.parent.node : owner?.node
+    const variable = this.#scopes.scopes
+      .flatMap(({ set }) => [...set.values()])
+      .find(({ defs }) => defs.some(({ name }) => declared && 'id' in declared && name === declared.id))
+    const uses = (variable?.references ?? []).flatMap(({ init, identifier }) => {
+      const site = init === true ? undefined : sites.get(identifier)
+      return site?.parent?.node.type === 'CallExpression' ? site : []
+    })
+    return uses.length > 1 || uses.some(isRepeated)
+  }
+
   /** Where a variable of the module comes from; undefined when it is the module's own. */
   importOf(local: string): { specifier: string; exported: string } | undefined {
     for (const statement of this.#program.body) {
@@ -144,6 +161,16 @@ export class ScriptSyntax {
       ?.findLast(({ set }) => set.has(name))
       ?.set.get(name)
   }
+}
+
+function isRepeated({ node, parent }: Site): boolean {
+  if (parent === undefined) return false
+  const around = parent.node
+  const isCallback =
+    around.type === 'CallExpression' &&
+    /Function|Identifier/.test(node.type) &&
+    ITERATING.test(memberName(around.callee))
+  return isCallback || LOOP.test(around.type) || isRepeated(parent)
 }
 
 function nameOf(name: Identifier | Literal): string {
