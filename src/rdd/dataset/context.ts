@@ -193,6 +193,7 @@ export class DatasetContext {
     // A class that was found earlier may have changed.
     const kept = [...(lineage.marks.classes ?? [])].flatMap(id => declaredPrototype(id)?.constructor ?? [])
     if (classes.addFound([...lost, ...kept], capture)) [lineage, lost] = [encoded(), takeUndeclared()]
+    lineage.marks.lostClasses = lost
     this.#variables.warnOfUndeclared(lost.map(({ name }) => name))
     return this.#made(lineage, numSlices)
   }

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { deserializeClosure, JobReads, type DeserializeContext } from '../../closure/index.ts'
-import { declareClass, isDeclared, useClasses } from '../../rows/index.ts'
+import { declareClass, isDeclared, takeUndeclared, useClasses } from '../../rows/index.ts'
+import { checkLostClasses } from '../plan/lost-classes.ts'
 import { narrowAncestry } from '../plan/plan-graph.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
@@ -131,7 +132,9 @@ export class TaskRunner {
     })
     try {
       const outcome = await new TaskRun(context, functions, this.#fragmentSource).run()
-      return withUpdates(outcome, shared.updates(callTimesOf(context), this.#reads.get(jobKey)))
+      const lost = takeUndeclared()
+      if (input.sink.kind === 'shuffle') checkLostClasses(plan, input.sink.node, lost)
+      return withUpdates(outcome, shared.updates(callTimesOf(context), this.#reads.get(jobKey), lost))
     } catch (error) {
       return { ...failedOutcome(error, input, plan, await context.failedLine()), ...context.callTotals }
     } finally {

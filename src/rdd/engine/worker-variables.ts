@@ -58,8 +58,12 @@ export class WorkerVariables implements SharedPort {
     takeUndeclared()
   }
 
-  /** Encodes the attempt's updates, if any. @throws VALUE_REFUSED if they are too large */
-  updates(calls?: CallTimes, reads?: JobReads): Uint8Array | undefined {
+  /**
+   * Encodes the attempt's updates, if any.
+   * @param lost The classes whose instances it has encoded as plain objects.
+   * @throws VALUE_REFUSED if they are too large
+   */
+  updates(calls?: CallTimes, reads?: JobReads, lost: readonly Function[] = []): Uint8Array | undefined {
     const updates: AccumulatorUpdates = [...this.reports, ...this.shares.take()]
     if (!this.notices.isEmpty) {
       const notices = this.notices.take()
@@ -71,7 +75,7 @@ export class WorkerVariables implements SharedPort {
     else if (warnings.length > 0) updates.push([WARNINGS_ID, warnings])
     // The program that submitted a detached job has counted these beforehand.
     if (this.drops.length > 0 && this.#hasRequester) updates.push([DROPS_ID, this.drops.splice(0)])
-    const undeclared = takeUndeclared().map(({ name }) => name)
+    const undeclared = lost.map(({ name }) => name)
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     if (calls !== undefined && this.#hasRequester) updates.push([CALL_TIMES_ID, calls])
     const tallies = this.tallies.ofAttempt.splice(0)

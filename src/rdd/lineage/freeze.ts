@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { hasCode, toWire } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
+import { checkLostClasses } from '../plan/lost-classes.ts'
 import { partsOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
 import { checkPartitions } from '../plan/partition-limit.ts'
@@ -162,6 +163,11 @@ class Freezer {
   #assembled(root: FrozenNode, action: Action): Plan {
     const { classes, capture } = this.#environment
     const plan = assemblePlan(root, action, classes, this.#options, () => this.#functions.modulesOfClasses())
+    for (const [{ marks }, { fingerprint }] of this.#nodes) {
+      const { lostClasses = [] } = marks
+      const id = lostClasses.length > 0 ? plan.nodes.findIndex(node => node.fingerprint === fingerprint) : -1
+      if (id >= 0) checkLostClasses(plan, id, lostClasses)
+    }
     const reached = reachedClasses(plan)
     classes.checkUnchanged(reached.difference(this.#functions.classIds), capture)
     if (root.label === 'saveAsObjectFile') for (const id of reached) classes.saved.add(id)

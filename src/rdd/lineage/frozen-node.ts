@@ -33,6 +33,8 @@ export interface RddMarks {
   scan?: PlainScan
   /** For a source: the ids of the classes that its rows may have instances of. */
   classes?: ReadonlySet<string>
+  /** For `parallelize`: the classes whose instances it has encoded as plain objects. */
+  lostClasses?: readonly Function[]
 }
 
 export interface Snapshot {

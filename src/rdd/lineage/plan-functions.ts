@@ -2,6 +2,7 @@ import {
   broadcastClassWarnings,
   captureJob,
   capturesObjects,
+  checkBroadcastClasses,
   checkLostChanges,
   encodeClosure,
   linkClosures,
@@ -93,6 +94,7 @@ export class PlanFunctions {
     // No instance leaves a udf, and its planner must see all its code.
     const isOfRows = functions.some(({ options }) => options.operator !== 'udf')
     const job = isOfRows ? classes.withFound(capture, captureWith, tracesOf) : captureWith(classes.ids)
+    checkBroadcastClasses(job)
     const warn = warnOnce(this.#environment)
     for (const { name } of isOfRows ? classes.foundBefore(job.closures) : [])
       warn(

@@ -37,13 +37,24 @@ async function run(
 const REMEDY = /own copy of the class.*call mesh\.registerClass\(Money\) before broadcast\(\)/
 
 test.each([
-  ['instanceof', 'const task = () => b.value instanceof Money'],
+  'const task = () => b.value instanceof Money',
+  'mesh.registerClass(Money)\nconst task = () => { const { value } = b; return value instanceof Money }',
+])('instanceof on a copy is refused, with a remedy that works: %s', async text => {
+  await expect(run(text)).rejects.toMatchObject({
+    code: 'CLOSURE_REFUSED',
+    message: expect.stringMatching(REMEDY),
+  })
+  expect(await run(text, { isRegistered: true })).toEqual({ result: true, warnings: [] })
+  expect(await run(text, { state: '' })).toEqual({ result: true, warnings: [] })
+})
+
+test.each([
   ['the constructor', 'const task = () => b.value.constructor === Money'],
   [
     'two broadcasts',
     'const c = mesh.broadcast(new Money()), task = () => b.value instanceof c.value.constructor',
   ],
-  ['a late registration', 'mesh.registerClass(Money)\nconst task = () => b.value instanceof Money'],
+  ['another row', 'const task = () => new Money() instanceof Money && b.value.cents === 5'],
 ])('a copy that shows in %s causes a warning, whose remedy works', async (_, text) => {
   expect((await run(text)).warnings).toEqual([expect.stringMatching(REMEDY)])
   expect(await run(text, { isRegistered: true })).toEqual({ result: true, warnings: [] })

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Classes that keep their instances' methods without `registerClass()`. */
@@ -194,4 +194,133 @@ test('a class that changes or shares state stays part of its job', async () => {
   expect(warnings).toEqual([])
   await tickets.collect()
   expect(warnings).toEqual([expect.stringMatching(/instances of Ticket lose their class/)])
+})
+
+describe('instances that lose their class', () => {
+  class Price {
+    #cents: number
+    unit = 'EUR'
+    constructor(cents: number) {
+      this.#cents = cents
+    }
+    get euros(): number {
+      return this.#cents / 100
+    }
+  }
+  class Serial {
+    static count = 0
+    id = ++Serial.count
+    get label(): string {
+      return `#${this.id}`
+    }
+  }
+  const { mesh } = local()
+  const given = () => mesh.parallelize([new Price(100)], 1)
+  const pairs = (own = mesh) => own.range(0, 2, 1, 2).map(n => [0, new Price(100 * n)] as [number, Price])
+
+  test.each<[string, () => Promise<unknown>]>([
+    [
+      'in parallelize',
+      () =>
+        given()
+          .map(price => price.euros)
+          .collect(),
+    ],
+    [
+      'behind a filter',
+      () =>
+        given()
+          .filter(({ unit }) => unit === 'EUR')
+          .map(({ euros }) => euros)
+          .collect(),
+    ],
+    [
+      'in an action',
+      () =>
+        given().aggregate(
+          0,
+          (sum, price) => sum + price.euros,
+          (a, b) => a + b,
+        ),
+    ],
+    [
+      'in a shuffle',
+      () =>
+        pairs()
+          .repartition(1)
+          .filter(([, price]) => price instanceof Price)
+          .count(),
+    ],
+    [
+      'in a reduction',
+      () =>
+        pairs()
+          .reduceByKey((a, b) => new Price(100 * (a.euros + b.euros)))
+          .count(),
+    ],
+    [
+      'in a group',
+      () =>
+        pairs()
+          .groupByKey()
+          .mapValues(all => all.map(each => each.euros))
+          .collect(),
+    ],
+    [
+      'in a join',
+      () =>
+        pairs()
+          .join(pairs())
+          .map(([, [left]]) => left.euros)
+          .collect(),
+    ],
+    [
+      'in a loop',
+      () =>
+        pairs()
+          .repartition(1)
+          .mapPartitions(function* (rows) {
+            for (const [, price] of rows) yield price.euros
+          })
+          .collect(),
+    ],
+  ])('%s are refused if the next function needs it', async (_, run) => {
+    await expect(run()).rejects.toMatchObject({
+      code: 'CLOSURE_REFUSED',
+      message: expect.stringMatching(/instances of Price lose their class.*(getter euros|instanceof Price)/),
+    })
+  })
+
+  test('run if functions read their fields, or make new instances', async () => {
+    const shuffled = pairs()
+      .filter(([, price]) => price.euros > 0)
+      .repartition(1)
+      .values()
+    expect(await shuffled.map(price => price.unit).collect()).toEqual(['EUR'])
+    expect(await shuffled.map(price => new Price(price.unit.length).euros).collect()).toEqual([0.03])
+    expect(
+      await shuffled
+        .map(() => new Price(5))
+        .map(price => price.euros)
+        .collect(),
+    ).toEqual([0.05])
+    const reassigned = shuffled.map(price => ((price = new Price(5)), price.euros))
+    expect(await reassigned.collect()).toEqual([0.05])
+  })
+
+  test('run after either remedy', async () => {
+    const plain = pairs()
+      .mapValues(({ euros }) => ({ euros }))
+      .repartition(1)
+    expect(await plain.map(([, price]) => price.euros).sum()).toBe(1)
+    const own = local().mesh
+    const labels = () =>
+      own
+        .parallelize([new Serial()])
+        .map(each => each.label)
+        .collect()
+    await expect(labels()).rejects.toThrow('getter label')
+    own.registerClass(Serial)
+    expect(await labels()).toEqual(['#2'])
+  })
 })
