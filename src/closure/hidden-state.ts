@@ -19,8 +19,8 @@ export function fieldsOf(value: object): [key: string, value: unknown][] {
 }
 
 /**
- * A hash of the data that an object leads to. It runs no user code, and does not look into functions and built-ins. Undefined for an
- * object that is too large, or that does I/O, since that changes its state without changing its meaning.
+ * A hash of the data that an object leads to. It runs no user code, and does not look into functions and built-ins, except for the
+ * `static #private` fields of the root. Undefined for an object that is too large, or that does I/O, since that changes its state without changing its meaning.
  */
 export function stateDigest(root: unknown): string | undefined {
   const hash = createHash('sha256')
@@ -32,6 +32,7 @@ export function stateDigest(root: unknown): string | undefined {
     hash.update(`${typeof value} ${String(text)}\0`)
   }
   add(root)
+  if (typeof root === 'function') for (const item of inspector().privateFields(root).flat()) add(item)
   // The loop also visits what it adds.
   for (const object of ids.keys()) {
     if (typeof object === 'function' || builtinReference(object, []) !== undefined) continue

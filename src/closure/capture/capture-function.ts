@@ -27,6 +27,7 @@ import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
 import { accessOf, type Access } from '../state/access.ts'
+import { wasGiven } from '../syntax/given-fields.ts'
 import { changesCopy } from '../syntax/mutations.ts'
 import { variablesRead } from './environment-reads.ts'
 import { assignedExports, isCopiedByMember } from '../imported-values.ts'
@@ -69,6 +70,7 @@ const MOCK_ADVICE =
   'also in the factory of jest.mock() or vi.mock(), and count calls with an accumulator'
 const COMPILED_IMPORT_ADVICE =
   'tsc has compiled its import() to require(); import at the top of the file, or set "module": "nodenext" in tsconfig.json'
+const GIVEN_FIELD_ADVICE = 'keep the value in a public static field, or pass it as an argument'
 const BABEL_IMPORT_ADVICE = 'Babel has compiled its import() to require(); import at the top of the file'
 
 /** The order in which functions were first captured, which is the order of the operator calls. */
@@ -248,6 +250,8 @@ export class FunctionCapturer {
         const why = mayHoldSecrets
           ? 'may hold a secret of the environment, a file or a package'
           : 'cannot be copied'
+        if (wasGiven(textOf(type), name, value))
+          this.#refuse(`the program has set ${type.name}.${name}, which ${why}; ${GIVEN_FIELD_ADVICE}`)
         this.#cursor.warn(`${type.name}.${name} ${why}, so it starts again on the executing peer`)
         return []
       })

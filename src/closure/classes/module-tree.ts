@@ -14,6 +14,8 @@ const NO_USE: Omit<Mention, 'start' | 'statement' | 'functions' | 'depth'> = {
   name: '',
   members: [],
   calls: [],
+  takers: [],
+  passedTo: '',
   effect: undefined,
   isConditional: false,
   isCalled: false,

@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { tryCapture, type CaptureOptions } from '../capture/capture.ts'
 import { isInputGlobal, isInputModule } from '../capture/outside-reads.ts'
 import { isPlainData } from '../capture/plain-data.ts'
+import { isClass } from '../classes/own-class.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { inspector } from '../function-inspector.ts'
 import { fieldsOf, stateDigest } from '../hidden-state.ts'
@@ -57,7 +58,8 @@ export function constantStates(changes: readonly PossibleChange[], options: Capt
     }
     warnings.push(`${lead}; if it changes the value, ${remedy}`)
     const isComparable = isPortable && !sources.some(source => OF_THE_MOMENT.test(source))
-    const digest = isComparable && typeof value === 'object' ? stateDigest(value) : undefined
+    const digest =
+      isComparable && (typeof value === 'object' || isClass(value)) ? stateDigest(value) : undefined
     const reason = `${lead}, and the program's ${name} has changed; if tasks need that change, ${remedy}`
     if (digest !== undefined) states.push({ url: module.url, name, digest, reason })
   }

@@ -41,7 +41,9 @@ import {
   bareRegistrations,
   endOfSettings,
   isCertain,
+  isLate,
   isOrdinaryCall,
+  isRepeatable,
   settingsOf,
   type Setting,
 } from './settings.ts'
@@ -214,7 +216,12 @@ export class ModulePlanner {
   #isUsed = ({ place }: PackageReference): boolean => this.#used.has(place?.root)
 
   #findSettings(module: OwnModule): void {
-    const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
+    const { settings = [], late = [] } = Object.groupBy(
+      settingsOf(module).filter(setting => this.#isUsed(setting.package)),
+      setting => (isLate(module, setting) ? 'late' : 'settings'),
+    )
+    // Tasks begin when the module has loaded, and nothing waits for these.
+    for (const setting of late) this.#repeat(module, setting, late)
     // This option turns off the warnings about changes to imported constants, so it runs the modules that make them.
     const isImporter =
       this.#options.runtimeEnv?.modules === 'import' &&
@@ -229,20 +236,23 @@ export class ModulePlanner {
     }
     this.#configuring.add(module)
     for (const { mention } of settings) this.#settings.run(module, mention.statement)
-    if (possible.length > 0) this.#settingsEnds.set(module, endOfSettings(module, possible))
+    // A call that only makes a value is no reason to fail the job.
+    const needed = possible.filter(({ effect }) => !effect.isResultUsed)
+    if (needed.length > 0) this.#settingsEnds.set(module, endOfSettings(module, needed))
   }
 
   /** Has workers repeat a setting of a module that they cannot run. If it is certain and they cannot, they refuse the job. */
   #repeat(module: OwnModule, setting: Setting, all: readonly Setting[]): void {
     const { mention, package: name } = setting
     // A cell may have failed before the line, and cannot be taken back.
-    const hasRun = module.format !== 'cell' && isCertain(setting) ? isPassed(module, mention) : undefined
+    const hasRun = module.format !== 'cell' && isRepeatable(setting) ? isPassed(module, mention) : undefined
     if (hasRun === false) return
     const lead = `${module.placeOf(mention.start)}: workers do not run this line, which`
     if (hasRun === true) {
       const repeated = repeatedSetting(module, setting)
       if (repeated !== undefined) this.#repeated.push(repeated)
-      else this.#refusals.push(`${lead} configures ${name.package}; put it into everywhere(() => …)`)
+      else if (isCertain(setting))
+        this.#refusals.push(`${lead} configures ${name.package}; put it into everywhere(() => …)`)
       // Workers call the functions of `everywhere` later, so one of these may undo the setting.
       const mayConflict = everywhereCalls.some(({ closure }) =>
         closure.packages.some(({ root }) => root === name.place?.root),
@@ -372,7 +382,7 @@ export class ModulePlanner {
   ): ReturnType<typeof constantStates> {
     if (this.#options.runtimeEnv?.modules === 'import') return constantStates([], this.#options)
     const reaches = this.#groups.map(({ reach }) => reach)
-    const { changes, warnings } = unsentChanges(this.#all, {
+    const { changes, warnings, refusals } = unsentChanges(this.#all, {
       reaches,
       settings: this.#settings,
       running,
@@ -380,6 +390,7 @@ export class ModulePlanner {
     })
     const changed = constantStates(changes, this.#options)
     this.#warnings.push(...changed.warnings, ...warnings)
+    this.#refusals.push(...refusals)
     return changed
   }
 }

@@ -1,9 +1,13 @@
 import { variableAt, withInferredNames } from '../capture/environment-reads.ts'
+import { isClass } from '../classes/own-class.ts'
 import type { EnvironmentRead } from '../closure-graph.ts'
+import { inspector } from '../function-inspector.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
+import { wasGiven } from '../syntax/given-fields.ts'
 import type { Mention } from '../syntax/mentions.ts'
+import { textOf } from '../value-shape.ts'
 import { isHarmless } from './harmless-uses.ts'
 import { propertyChanges } from './property-changes.ts'
 import type { ModuleMention, Reachability } from './reachability.ts'
@@ -40,25 +44,27 @@ export interface PossibleChange {
 export function unsentChanges(
   modules: readonly OwnModule[],
   { reaches, settings, running, roots }: Watched,
-): { changes: PossibleChange[]; warnings: string[] } {
+): { changes: PossibleChange[]; warnings: string[]; refusals: string[] } {
   const all = [...reaches, settings]
   // Most uses may change a value with hidden state. For other values, only visible mutations count.
   const hidden = new Set(
     reaches.flatMap(({ imported }) => [...imported].filter(({ code }) => code === undefined)),
   )
   const watched = new Set(all.flatMap(({ variables }) => [...variables]))
-  for (const { copied } of reaches) for (const variable of copied) watched.delete(variable)
+  const copied = new Set(reaches.flatMap(reach => [...reach.copied]))
+  // Of a class, workers get only the public static fields.
+  for (const variable of copied) if (!hasGivenField(variable)) watched.delete(variable)
   const runsOnWorkers = ({ module, mention }: ModuleMention): boolean =>
     (mention.depth === 0 && running.has(module)) ||
     all.some(({ mentions }) => mentions.has(mention)) ||
     isInJob({ module, mention })
   const reached = all.flatMap(({ mentions }) => [...mentions.values()])
   const ofProperties = propertyChanges(modules, reached, runsOnWorkers)
-  if (watched.size === 0) return { changes: [], warnings: ofProperties }
+  if (watched.size === 0) return { changes: [], ...ofProperties }
   const mayChange = (variable: TopLevelVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
     if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
-    return isMutation(members, mention)
+    return isMutation(members, mention) && (mention.isCalled || !copied.has(variable))
   }
   const changes = new Map<TopLevelVariable, PossibleChange>()
   for (const module of modules) {
@@ -89,7 +95,15 @@ export function unsentChanges(
       }
     }
   }
-  return { changes: [...changes.values()], warnings: ofProperties }
+  return { changes: [...changes.values()], ...ofProperties }
+}
+
+function hasGivenField(variable: TopLevelVariable): boolean {
+  const type = valueOf(variable)?.is
+  if (!isClass(type)) return false
+  return inspector()
+    .privateFields(type)
+    .some(([name, value]) => wasGiven(textOf(type), name, value))
 }
 
 function isMutation(members: readonly string[], mention: Mention): boolean {

@@ -2,9 +2,10 @@ import { basename } from 'node:path'
 import { isStandardGlobal } from '../builtin-references.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
+import { isPassed } from '../program/progress.ts'
 import type { ModuleMention } from './reachability.ts'
 
-/** Warns about changes to state that is never copied to workers: globals, JSON imports and CommonJS exports. */
+/** Finds changes to state that is never copied to workers: globals, JSON imports and CommonJS exports. */
 
 interface Property {
   /** A file, or `globalThis`. */
@@ -16,34 +17,50 @@ interface Property {
 /**
  * Finds code that workers do not run, and that changes such state.
  * @param reached The code that workers run from modules.
+ * @returns A warning for each property, and the refusals of workers for those that are known to differ.
  */
 export function propertyChanges(
   modules: readonly OwnModule[],
   reached: readonly ModuleMention[],
   runsOnWorkers: (code: ModuleMention) => boolean,
-): string[] {
+): { warnings: string[]; refusals: string[] } {
   const read = Map.groupBy(
     reached.flatMap(code => propertyOf(code) ?? []),
     ({ holder }) => holder,
   )
-  if (read.size === 0) return []
-  const warnings = new Map<string, string>()
-  for (const module of modules) {
-    for (const mention of module.syntax.mentions) {
+  if (read.size === 0) return { warnings: [], refusals: [] }
+  const changes = modules.flatMap(module =>
+    module.syntax.mentions.flatMap(mention => {
       const changed = mention.isAssigned || mention.isChanged ? propertyOf({ module, mention }) : undefined
-      if (changed === undefined) continue
-      const { holder, key } = changed
-      const isRead = read.get(holder)?.some(each => [each.key, key].includes(undefined) || each.key === key)
-      const name = key === undefined ? basename(holder) : `${key} of ${basename(holder)}`
-      if (isRead !== true || warnings.has(name) || runsOnWorkers({ module, mention })) continue
-      warnings.set(
-        name,
-        `${module.placeOf(mention.start)}: workers do not run this line, which changes ${name}, and a module that runs there ` +
-          'reads that; keep the value in a top-level variable, or pass it as an argument',
-      )
-    }
+      const reads = read.get(changed?.holder ?? '') ?? []
+      const isRead = reads.some(({ key }) => [key, changed?.key].includes(undefined) || key === changed?.key)
+      return changed && isRead ? { ...changed, module, mention, reads } : []
+    }),
+  )
+  const [warnings, refusals]: [string[], string[]] = [[], []]
+  for (const [name, all] of Map.groupBy(changes, nameOf)) {
+    const unsent = all.filter(change => !runsOnWorkers(change))
+    // Workers that change it themselves may fill it on demand.
+    const certain = unsent.length < all.length ? undefined : unsent.find(each => isCertain(each, each.reads))
+    const change = certain ?? unsent[0]
+    if (change === undefined) continue
+    const text =
+      `${change.module.placeOf(change.mention.start)}: workers do not run this line, which changes ${name}, and a module that ` +
+      'runs there reads that; keep the value in a top-level variable, or pass it as an argument'
+    warnings.push(text)
+    if (certain !== undefined) refusals.push(text)
   }
-  return [...warnings.values()]
+  return { warnings, refusals }
+}
+
+function nameOf({ holder, key }: Property): string {
+  return key === undefined ? basename(holder) : `${key} of ${basename(holder)}`
+}
+
+/** Whether the program has made the change, to the very property that workers read. A cell cannot be taken back. */
+function isCertain({ module, mention, key }: ModuleMention & Property, reads: readonly Property[]): boolean {
+  if (key === undefined || !reads.some(each => each.key === key) || module.format === 'cell') return false
+  return mention.depth === 0 && !mention.isConditional && isPassed(module, mention) === true
 }
 
 function propertyOf({ module, mention }: ModuleMention): Property | undefined {

@@ -16,6 +16,7 @@ import type { Shipment } from './shipping.ts'
 export function repeatedSetting(module: OwnModule, setting: Setting): Shipment | undefined {
   const { mention, effect } = setting
   const { syntax, text, format } = module
+  const { start, end } = mention.statement
   if (mention !== effect.mention || mention.isConditional || mention.functions.length > 0) return undefined
   const imports = new Map<string, ShippedTarget & { kind: 'package' }>()
   const constants = new Set<TopLevelVariable>()
@@ -36,7 +37,8 @@ export function repeatedSetting(module: OwnModule, setting: Setting): Shipment |
     const variable = module.variable(name)
     if (variable === undefined)
       return depth > 0 ? isStandardGlobal(name) : /^(undefined|Infinity)$/.test(name)
-    if (constants.has(variable)) return true
+    // The statement declares this one itself.
+    if (constants.has(variable) || (start <= variable.start && variable.end <= end)) return true
     constants.add(variable)
     return isFixed(variable) && syntax.mentionsIn(variable).every(include)
   }
@@ -47,7 +49,7 @@ export function repeatedSetting(module: OwnModule, setting: Setting): Shipment |
     ...[...constants]
       .sort((a, b) => a.start - b.start)
       .map(each => `const ${text.slice(each.start, each.end)}`),
-    text.slice(mention.statement.start, mention.statement.end),
+    text.slice(start, end),
   ]
   return {
     module: {

@@ -62,7 +62,7 @@ export function splitState(
     late,
     ({ module, mention }) =>
       (mention.depth === 0 && running.has(module)) || group.reach.mentions.has(mention),
-  )
+  ).warnings
   if (change !== undefined) return { reason: change.split(';', 1)[0]!, remedy: CONSTANT_REMEDY }
   const assigned = new Set(
     [...running].flatMap(({ syntax }) =>

@@ -28,13 +28,19 @@ export function packagesOf(module: OwnModule): PackageReference[] {
   })
 }
 
-/** A call or an assignment whose result is unused, on a package or on a variable. */
+/** A call or an assignment, on a package or on a variable. */
 export interface Effect extends ModuleMention {
   on: Origin
+  isResultUsed: boolean
 }
 
-/** The effects of evaluating a reference, including those inside a user function that it calls. */
-export function effectsOf(
+/** The calls and assignments of `callsOf` whose result is unused. */
+export function effectsOf(module: OwnModule, mention: Mention): Effect[] {
+  return callsOf(module, mention).filter(({ isResultUsed }) => !isResultUsed)
+}
+
+/** What evaluating a reference calls or assigns, also inside a user function that it calls. */
+export function callsOf(
   module: OwnModule,
   mention: Mention,
   isResultUnused = false,
@@ -44,13 +50,13 @@ export function effectsOf(
   const on = isUnused || mention.isCalled ? originOf(module, mention) : undefined
   if (on === undefined) return []
   if (on.kind !== 'variable' || on.variable.code !== 'function' || on.members.length > 0)
-    return isUnused ? [{ module, mention, on }] : []
+    return [{ module, mention, on, isResultUsed: !isUnused }]
   const { variable } = on
   if (seen.has(variable)) return []
   seen.add(variable)
   return variable.module.syntax
     .mentionsIn(variable)
-    .flatMap(inner => (inner.depth === 1 ? effectsOf(variable.module, inner, isUnused, seen) : []))
+    .flatMap(inner => (inner.depth === 1 ? callsOf(variable.module, inner, isUnused, seen) : []))
 }
 
 /**

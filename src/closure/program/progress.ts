@@ -1,4 +1,4 @@
-import type { AnyNode } from 'acorn'
+import type { AnyNode, CallExpression, NewExpression } from 'acorn'
 import { scriptFile } from '../function-inspector.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import { childrenOf, parseProgram } from '../syntax/simple-syntax.ts'
@@ -31,6 +31,19 @@ export function isPassed(module: OwnModule, mention: Mention): boolean | undefin
 export function isAwaited(module: OwnModule, { start }: Mention): boolean {
   const around = nodesAround(module, start)
   return around.slice(around.findLastIndex(isStatement)).some(({ type }) => type === 'AwaitExpression')
+}
+
+/** Whether the top-level statement around a reference waits for something. */
+export function isInWaitingStatement(module: OwnModule, { statement }: Mention): boolean {
+  return waitsBefore(nodesAround(module, statement.start)[1], statement.end)
+}
+
+/** The innermost call around a reference. */
+export function callAround(
+  module: OwnModule,
+  { start }: Mention,
+): CallExpression | NewExpression | undefined {
+  return nodesAround(module, start).findLast(isCall)
 }
 
 /** The offsets at which the module's code is running or awaits this call. The innermost come first. */
@@ -76,6 +89,10 @@ function waitsBefore(node: AnyNode | undefined, offset: number): boolean {
 
 function isFunction({ type }: AnyNode): boolean {
   return type.includes('Function')
+}
+
+function isCall(node: AnyNode): node is CallExpression | NewExpression {
+  return node.type === 'CallExpression' || node.type === 'NewExpression'
 }
 
 function isStatement({ type }: AnyNode): boolean {

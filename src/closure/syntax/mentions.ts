@@ -20,10 +20,14 @@ export interface Mention {
   functions: readonly Range[]
   /** How many functions must be called before it runs. Callbacks of `forEach` and functions that are called in place do not count. */
   depth: number
+  /** The names of the functions that take those as callbacks, such as `then`; '' for one that is no callback. */
+  takers: readonly string[]
   /** It may not run even if the code around it does. */
   isConditional: boolean
   isCalled: boolean
   isArgument: boolean
+  /** The name of the function that it is an argument of, or ''. */
+  passedTo: string
   isAssigned: boolean
   /** Something inside its value is assigned, deleted or changed by a method such as `push`. */
   isChanged: boolean
@@ -33,7 +37,7 @@ export interface Mention {
   effect: 'statement' | 'result' | undefined
 }
 
-type Context = Pick<Mention, 'statement' | 'functions' | 'depth' | 'isConditional'>
+type Context = Pick<Mention, 'statement' | 'functions' | 'depth' | 'takers' | 'isConditional'>
 
 const CONDITIONAL =
   /^(If|Switch|Try|For|ForIn|ForOf|While|DoWhile)Statement$|^(Conditional|Logical)Expression$/
@@ -70,7 +74,7 @@ export function mentionsIn(program: Program): Mention[] {
   }
   for (const node of program.body) {
     const statement = { start: node.start, end: node.end }
-    walk(node, { statement, functions: [], depth: 0, isConditional: false })
+    walk(node, { statement, functions: [], depth: 0, takers: [], isConditional: false })
   }
   return mentions
 }
@@ -78,19 +82,24 @@ export function mentionsIn(program: Program): Mention[] {
 function contextIn(node: AnyNode, parent: AnyNode | undefined, context: Context): Context {
   const { type, start, end } = node
   if (CONDITIONAL.test(type)) return { ...context, isConditional: true }
-  if (type === 'PropertyDefinition' && !node.static) return { ...context, depth: context.depth + 1 }
+  if (type === 'PropertyDefinition' && !node.static) return deferred(context, '')
   const isFunction = type.includes('Function')
   const isMethod =
     type === 'MethodDefinition' || (type === 'Property' && (node.method || node.kind !== 'init'))
   if (!isFunction && !isMethod && type !== 'ClassDeclaration' && type !== 'ClassExpression') return context
   const functions = [...context.functions, { start, end }]
   if (!isFunction) return { ...context, functions }
-  return {
-    ...context,
-    functions,
-    isConditional: true,
-    depth: context.depth + (runsInPlace(node, parent) ? 0 : 1),
-  }
+  const inner = { ...context, functions, isConditional: true }
+  return runsInPlace(node, parent) ? inner : deferred(inner, calleeName(parent))
+}
+
+function deferred(context: Context, taker: string): Context {
+  return { ...context, depth: context.depth + 1, takers: [...context.takers, taker] }
+}
+
+function calleeName(node: AnyNode | undefined): string {
+  if (node?.type !== 'CallExpression' && node?.type !== 'NewExpression') return ''
+  return node.callee.type === 'Identifier' ? node.callee.name : memberName(node.callee)
 }
 
 export function runsInPlace(fn: AnyNode, parent: AnyNode | undefined): boolean {
@@ -105,7 +114,7 @@ export function keyOf(key: AnyNode, isComputed: boolean): string | undefined {
   return !isComputed && key.type === 'Identifier' ? key.name : undefined
 }
 
-type Use = Pick<Mention, 'members' | 'isCalled' | 'isArgument' | 'calls' | 'effect'>
+type Use = Pick<Mention, 'members' | 'isCalled' | 'isArgument' | 'passedTo' | 'calls' | 'effect'>
 
 /** @returns `keys`: the properties that a declaration destructures. */
 function useOf(identifier: AnyNode, parents: readonly AnyNode[]): Use & { keys: string[] | undefined } {
@@ -133,6 +142,7 @@ function useOf(identifier: AnyNode, parents: readonly AnyNode[]): Use & { keys: 
     members,
     isCalled,
     isArgument: isCall && !isCalled,
+    passedTo: isCalled ? '' : calleeName(parent),
     keys: keys?.every(key => key !== undefined) ? keys : undefined,
     ...effectOf(node, parents, at),
   }

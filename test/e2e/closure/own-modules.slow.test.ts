@@ -270,12 +270,12 @@ describe('user modules', () => {
     expect(await mesh.detachedJob(jobId).result()).toEqual([['2026-11-01', '13kg']])
   })
 
-  test('among the hard cases, only settings whose result is used or that are in callbacks go silently wrong', async () => {
+  test('among the hard cases, none gives a wrong result', async () => {
     using project = new OwnProject()
     const verdicts = await runHardCases(project, 'node', cluster())
     const withOutcome = (wanted: Verdict['outcome']): string[] =>
       Object.keys(verdicts).filter(name => verdicts[name]!.outcome === wanted)
-    expect(withOutcome('wrong')).toEqual(['setting-with-result', 'setting-in-callback'])
+    expect(withOutcome('wrong')).toEqual([])
     expect(withOutcome('warned')).toEqual([])
     expect(verdicts['logger-with-file']).toEqual({
       outcome: 'refused',
@@ -284,6 +284,8 @@ describe('user modules', () => {
     const onlyOnWorkers = [
       'cache-filled-later',
       'cache-filled-in-callback',
+      'private-static-set-by-entry',
+      'global-set-by-entry',
       'entry-calls-setup',
       'logger-with-file',
       'exit-beside-setting',
@@ -294,6 +296,8 @@ describe('user modules', () => {
       'large-table-filled-later',
       'cache-filled-later',
       'cache-filled-in-callback',
+      'private-static-set-by-entry',
+      'global-set-by-entry',
       'entry-calls-setup',
       'entry-schema',
       'logger-with-file',
@@ -302,6 +306,7 @@ describe('user modules', () => {
       'imports-the-entry',
     ])
     expect(withOutcome('noisy')).toEqual([
+      'unawaited-setting',
       'server-beside-setting',
       'server-beside-idle-setting',
       'request-beside-setting',

@@ -97,7 +97,36 @@ const HARD_CASES: Record<string, Record<string, string>> = {
     lib: `${DAYJS}await Promise.resolve().then(() => dayjs.extend(format))\nexport const f = n => ${DAY}`,
     main,
   },
+  'setting-passed-to-then': {
+    lib: `${DAYJS}function setUp() { dayjs.extend(format) }\nawait Promise.resolve().then(setUp)\nexport const f = n => ${DAY}`,
+    main,
+  },
+  'plugins-mapped': {
+    lib: `${DAYJS}const plugins = [format].map(plugin => dayjs.extend(plugin))\nexport const f = n => ${DAY}`,
+    main,
+  },
+  'unawaited-setting': {
+    lib: `${DAYJS}Promise.resolve().then(() => dayjs.extend(format))\nexport const f = n => dayjs(n).valueOf()`,
+    main,
+  },
+  'locale-read-beside-server': {
+    lib: `${SERVER}${DAYJS}createServer().listen(0, '127.0.0.1')\nconst locale = dayjs.locale()\nexport const f = n => dayjs(n).valueOf()`,
+    main,
+  },
+  'private-static-set-by-module': {
+    lib: `${ZOD}class Scale { static #by = 1; static set(by) { Scale.#by = by } static of(n) { return z.number().parse(n) * Scale.#by } }\nScale.set(5)\nexport const f = n => Scale.of(n)`,
+    main,
+  },
+  'private-static-set-by-entry': {
+    lib: `${ZOD}export class Scale { static #by = 1; static set(by) { Scale.#by = by } static of(n) { return z.number().parse(n) * Scale.#by } }`,
+    main: `import { Scale } from './lib.ts'\nScale.set(5)\nawait check(n => Scale.of(n))`,
+  },
+  'global-set-by-entry': {
+    lib: `${ZOD}export const Row = z.number().transform(n => n * (globalThis.hardRate ?? 1))`,
+    main: `import { Row } from './lib.ts'\nglobalThis.hardRate = 5\nawait check(n => Row.parse(n))`,
+  },
   // The entry file
+  'entry-setting-with-result': { main: `${DAYJS}const day = dayjs.extend(format)\nawait check(n => ${DAY})` },
   'entry-setting': { main: `${DAYJS}dayjs.extend(format)\nawait check(n => ${DAY})` },
   'entry-calls-setup': {
     lib: `${DAYJS}export function setUp() { dayjs.extend(format) }\nexport const f = n => ${DAY}`,

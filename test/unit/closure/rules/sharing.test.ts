@@ -205,6 +205,42 @@ describe('distinct variables with the same name and value stay separate', () => 
       await expect(Promise.try(run, each)).rejects.toThrow(/not certain/)
   })
 
+  test('in the rounds of a loop that calls a factory', async () => {
+    const steps = []
+    for (const isLast of [false, true]) {
+      const { next, peek } = makeCounter()
+      steps.push(isLast ? () => peek() : () => next())
+      expect(
+        await three()
+          .map(() => next())
+          .map(() => peek())
+          .collect(),
+      ).toEqual([1, 2, 3])
+    }
+    expect(await three().map(steps[0]).map(steps[1]).collect()).toEqual([0, 0, 0])
+  })
+
+  test('and functions that two calls may have made in a loop are rejected, unless they share a cache', async () => {
+    function counted(rdd) {
+      let n = 0
+      for (let i = 0; i < 2; i++) rdd = rdd.map(() => ++n)
+      return rdd
+    }
+    await expect(counted(counted(three())).collect()).rejects.toThrow(/not certain.*in an object/)
+    function inObject(rdd) {
+      const state = { n: 0 }
+      for (let i = 0; i < 2; i++) rdd = rdd.map(x => x + ++state.n)
+      return rdd
+    }
+    expect(await inObject(inObject(three())).collect()).toEqual([7, 16, 25])
+    function cached(rdd) {
+      let factor
+      for (let i = 0; i < 2; i++) rdd = rdd.map(x => x * (factor ??= Math.sqrt(4)))
+      return rdd
+    }
+    expect(await cached(cached(three())).collect()).toEqual([16, 32, 48])
+  })
+
   test('and an ambiguous case is rejected with the name of the variable', () => {
     const [{ next, peek }, { next: next2, peek: peek2 }] = [0, 1].map(makeCounter)
     expect(() => three().map(() => next() + next2() + peek() + peek2())).toThrow(/"next > n".*not certain/)
@@ -257,6 +293,25 @@ test('a static #private field that `in` tests starts again with a warning, and t
       .first(),
   ).toEqual([5, 0])
   expect(warnings).toEqual([expect.stringContaining('Brand.#mark cannot be copied')])
+})
+
+test('a static #private field that the program has set is refused if it cannot be sent', async () => {
+  class Prices {
+    static #rate = 1
+    static set(rate) {
+      Prices.#rate = rate
+    }
+    static of(n) {
+      return n * Prices.#rate * Number(process.env.NO_SUCH_FACTOR ?? 1)
+    }
+  }
+  const prices = async () =>
+    await three()
+      .map(n => Prices.of(n))
+      .collect()
+  expect(await prices()).toEqual([1, 2, 3])
+  Prices.set(2)
+  await expect(prices()).rejects.toThrow(/the program has set Prices.#rate.*public static field/)
 })
 
 test('an accessor with a setter stays an accessor', async () => {
