@@ -64,8 +64,8 @@ export interface ErrorDetails {
   LOCAL_FILE: { path: string; reason: string }
   /** `transient`: the server was unavailable or overloaded in all attempts, so a later one may succeed. */
   REMOTE_FILE: { path: string; reason: string; transient?: boolean }
-  /** `dropped`: the report of a task that exceeded `maxErrors`, for its requester. */
-  BAD_CONTENT: { path: string; reason: string; dropped?: unknown }
+  /** `dropped`: the report of a task that exceeded `maxErrors`, for its requester. `needsOption`: the file is sound. */
+  BAD_CONTENT: { path: string; reason: string; dropped?: unknown; needsOption?: boolean }
   // Jobs
   CLOSURE_REFUSED: { variable: string; reason: string; file?: string; line?: number }
   VALUE_REFUSED: { value: string; reason: string }

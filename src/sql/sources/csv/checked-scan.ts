@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { badContent, optionNeeded } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
@@ -10,7 +10,13 @@ import { parseCheck, type TypedCheck } from '../../duckdb/typed-plan.ts'
 import { rowNumberIn, withoutDeletedRows } from '../files/deletion-filter.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
-import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
+import {
+  nameOf,
+  isRounded,
+  mismatchError,
+  mismatchWarning,
+  type TypeMismatch,
+} from '../inference/type-mismatch.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import { atUtc } from '../../duckdb/instants.ts'
@@ -126,7 +132,7 @@ export class CheckedScan {
     const { format } = this.#scan
     const line =
       format === 'parquet' ? undefined : await this.#lineOf(database, staging, verdict, found.value)
-    return badContent(
+    return (isRounded(found) ? optionNeeded : badContent)(
       staging.file.path,
       mismatchError(format, syntaxOf(this.#reading), { ...found, line }, type),
     )

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { optionNeeded } from '../../../base/content/bad-content.ts'
 import { textBytes } from '../../../base/content/text-bytes.ts'
 import { CsvRecords } from '../../../rdd/io/formats/csv/csv-records.ts'
 import { totalFault } from '../../../rdd/io/formats/csv/csv-total.ts'
@@ -36,7 +36,7 @@ export async function refuseTotalRow(
   const fault = await totalFault(last?.values ?? [], text, syntax, headLines)
   if (fault === undefined) return
   const spelling = syntaxOf(reading)
-  throw badContent(
+  throw optionNeeded(
     file.path,
     `${fault}; ${spelling.call('csv', { skipFooter: 1 })} leaves it out, and ${spelling.options({ skipFooter: 0 })} keeps it`,
   )

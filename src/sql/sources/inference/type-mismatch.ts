@@ -53,6 +53,11 @@ export function typeAdvice(
   return syntax.call(format, format === 'csv' ? { types } : { schema: types })
 }
 
+/** Whether it is a valid number with a fraction, in a column that is declared as an integer. */
+export function isRounded({ check, isParsed }: Pick<TypeMismatch, 'check' | 'isParsed'>): boolean {
+  return check.isDeclared === true && isParsed && check.type.kind === 'integer'
+}
+
 /** The error message. @param tableType The type of the whole column. */
 export function mismatchError(
   format: Scan['format'],
@@ -76,7 +81,7 @@ export function mismatchError(
     const option = check.type.kind === 'date' ? { dateFormat: short } : { timestampFormat: short }
     return `${fault}. %Y needs a year of four digits: if all years have two, use ${syntax.options(option)}, and otherwise ${typeAdvice(format, syntax, check, 'VARCHAR')}`
   }
-  if (check.isDeclared && isParsed && check.type.kind === 'integer') {
+  if (isRounded(mismatch)) {
     const mayBeGrouped = format === 'csv' && GROUPED.test(value)
     const grouped = mayBeGrouped
       ? `. If the point separates thousands, use ${syntax.call('csv', COMMA_MARKS)}`

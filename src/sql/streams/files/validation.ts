@@ -96,6 +96,7 @@ async function tryOthers(
 }
 
 function mayBeOfFile(error: unknown): boolean {
+  if (hasCode(error, 'BAD_CONTENT') && error.details.needsOption === true) return false
   return !isOutage(error) && (isAmong(ERRORS_OF_CONTENT, error) || isAmong(ERRORS_OF_WORKERS, error))
 }
 

@@ -32,6 +32,26 @@ function crash() {
 
 describe('validate', () => {
   test.each([
+    [
+      'a fraction among declared integers',
+      'k,n\na,1.9\n',
+      { types: { n: 'INTEGER' } },
+      { types: { n: 'DOUBLE' } },
+      [2],
+    ],
+    ['a total', 'k,n\na,1\nb,2\nTotal,3\n', {}, { skipFooter: 1 }, [1, 2]],
+  ])('%s stops the loop until it has the option', async (_, text, before, after, loaded) => {
+    let options: object = before
+    const { load, read, numbers, warnings } = inbox({ '/in/1': text }, (mesh, paths) =>
+      mesh.read.csv(paths, options),
+    )
+    await expect(load({ validate: read })).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    options = after
+    await load({ validate: read })
+    expect([await numbers(), warnings]).toEqual([loaded, []])
+  })
+
+  test.each([
     ['a DataFrame', (mesh, paths, more) => mesh.read.csv(paths, { schema: { d: 'DATE' }, ...more })],
     ['an RDD', (mesh, paths, more) => mesh.csv(paths, { header: true, types: { d: 'date' }, ...more })],
   ])('dates with two readings stop the loop of %s until it names their format', async (_, reader) => {

@@ -1,4 +1,4 @@
-import { badContent } from '../../../../base/content/bad-content.ts'
+import { badContent, optionNeeded } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import type { CsvWarning } from './csv-warnings.ts'
 import { FORMER_READING } from './csv-former.ts'
@@ -65,7 +65,7 @@ export function csvReader(
       mayHaveTotal = false
       if (fault && options.infersForm !== true) warn(FORMER_READING)
       else if (fault)
-        throw badContent(input.path, `${fault}; { skipFooter: 1 } skips it, and { skipFooter: 0 } keeps it`)
+        throw optionNeeded(input.path, `${fault}; { skipFooter: 1 } skips it, and { skipFooter: 0 } keeps it`)
     }
     const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0, checkTotal }
     const isFooterWhole = yield* isDropping(options) ? wellFormedRows(reading, options) : allRows(reading)
