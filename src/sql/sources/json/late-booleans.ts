@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs'
+import { closeSync, openSync, readSync } from 'node:fs'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
@@ -16,7 +16,7 @@ import { leavesAt } from '../inference/value-checks.ts'
  * so that is done only where a search of the bytes finds what may be such a value.
  */
 
-const CHUNK_BYTES = 256 * 1024
+const CHUNK_BYTES = 64 * 1024
 /** No writer escapes such a key. */
 const PLAIN_KEY = /^\.([\w -]{1,200})$/
 /** Chunks overlap by more than such a key and the spaces after it. */
@@ -33,7 +33,7 @@ export async function refuseBooleans(
   const checks = (reading.checks ?? [])
     .filter(({ kind, column }) => kind === 'double' && names.has(folded(column)))
     .map(parseCheck)
-  if (checks.length === 0 || !(await mayHaveBoolean(staged, checks))) return
+  if (checks.length === 0 || !mayHaveBoolean(staged.path, checks)) return
   for (const check of checks) {
     const value = await booleanIn(staged, reading, check, database)
     if (value === undefined) continue
@@ -43,17 +43,20 @@ export async function refuseBooleans(
   }
 }
 
-async function mayHaveBoolean({ path, signal }: Staged, checks: readonly TypedCheck[]): Promise<boolean> {
+function mayHaveBoolean(path: string, checks: readonly TypedCheck[]): boolean {
   const pattern = new RegExp(`(?:${[...new Set(checks.map(textBefore))].join('|')})(?:true|false)`)
-  let before: Buffer = Buffer.alloc(0)
-  const hasMatch = (bytes: Buffer): boolean =>
-    (bytes.includes('true') || bytes.includes('false')) && pattern.test(bytes.toString('latin1'))
-  for await (const chunk of createReadStream(path, { highWaterMark: CHUNK_BYTES, signal })) {
-    const bytes: Buffer = chunk
-    if (hasMatch(bytes) || hasMatch(Buffer.concat([before, bytes.subarray(0, OVERLAP_BYTES)]))) return true
-    before = bytes.subarray(-OVERLAP_BYTES)
+  const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
+  const file = openSync(path, 'r')
+  try {
+    for (let position = 0; ; position += CHUNK_BYTES - OVERLAP_BYTES) {
+      const bytes = chunk.subarray(0, readSync(file, chunk, 0, CHUNK_BYTES, position))
+      const hasWord = bytes.includes('true') || bytes.includes('false')
+      if (hasWord && pattern.test(bytes.toString('latin1'))) return true
+      if (bytes.length < CHUNK_BYTES) return false
+    }
+  } finally {
+    closeSync(file)
   }
-  return false
 }
 
 /** A pattern for what precedes the values at a path. */
