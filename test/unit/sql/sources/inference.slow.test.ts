@@ -76,10 +76,10 @@ describe('dates in JSON', () => {
       warnings: [],
     })
     const mixed = record('25/03/2024') + record('25/03/24')
-    await expect(ask(mixed, from)).rejects.toThrow(`column "at" has 25/03/24${time} in line 2`)
-    expect((await ask(mixed, `select v ${from}`)).warnings).toEqual([
-      expect.stringContaining(`column "v[].at" (25/03/24${time}): the %Y`),
-    ])
+    await expect(ask(mixed.replaceAll(/,"v".*]/g, ''), from)).rejects.toThrow(
+      `column "at" has 25/03/24${time} in line 2`,
+    )
+    await expect(ask(mixed, `select v ${from}`)).rejects.toThrow(`column "v[].at" has 25/03/24${time}`)
   })
 
   test.each([
