@@ -13,7 +13,7 @@ import { castName, isSameType } from '../../rows/types/duckdb-types.ts'
 import { LOSSES } from '../conversions/losses.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { ELEMENTS, MAP_KEYS, MAP_VALUES, partTypes, stepToField, type Flow } from '../lineage/flows.ts'
-import { column, isCall, parameterOf, statedType, statesKind, withColumns } from '../parser/nodes.ts'
+import { column, isNullLiteral, statedType, statesKind, withColumns } from '../parser/nodes.ts'
 import type { Operand } from '../parser/operand-groups.ts'
 import { statedDecimal } from '../parser/stated-decimal.ts'
 import {
@@ -32,6 +32,9 @@ import { OperandTypes } from './operand-types.ts'
 
 /** A value, and the type that it must get. */
 type Cast = [Operand, DataType]
+
+/** A FLOAT holds all integers up to this one. */
+const FLOAT_EXACT_MAX = 2 ** 24
 
 /**
  * Where decimals would need more than 38 digits, DuckDB's common type gives up places. In a UNION, it also prefers a FLOAT
@@ -83,8 +86,21 @@ export class CommonNumbers {
 
   #mayLoseDigits(group: readonly Operand[]): boolean {
     const hasFloat = ({ type }: Flow): boolean => type !== undefined && containsType(type, isFloat)
-    const flows = group.flatMap(operand => this.#types.lineageOf(operand))
-    return flows.some(hasFloat) && !flows.every(hasFloat)
+    const values = group.map(operand => this.#types.lineageOf(operand))
+    return values.flat().some(hasFloat) && values.some(flows => flows.length === 0 || !flows.every(hasFloat))
+  }
+
+  /** Whether it is certainly a constant that a FLOAT holds. Beside one, a FLOAT stays one. */
+  #fitsFloat(operand: Operand): boolean {
+    const flows = this.#types.lineageOf(operand)
+    const fits = ({ source, how }: Flow): boolean => {
+      if (source.kind === 'column' || how !== 'passed') return false
+      let { expression } = source
+      while (expression.class === 'CAST') expression = expression.child
+      // A decimal constant has its digits as an integer.
+      return isNullLiteral(expression) || Math.abs(Number(this.#types.valueOf(expression))) <= FLOAT_EXACT_MAX
+    }
+    return flows.length > 0 && flows.every(fits)
   }
 
   async #castsOf(group: readonly Operand[], scope: Query, widensFloats: boolean): Promise<Cast[]> {
@@ -114,7 +130,7 @@ export class CommonNumbers {
       all.filter(([path, leaf]) => roomOf(leaf) < beside.get(path)!.used).map(([path]) => path),
     )
     return typed.flatMap(([operand, type]): Cast[] => {
-      const mayBeDouble = widensFloats && this.#types.lineageOf(operand).some(isVariable)
+      const mayBeDouble = widensFloats && !this.#fitsFloat(operand)
       const wider = withLeaves(type, '', (leaf, path) => {
         const { scales, floats } = beside.get(path)!
         if (floats.size > 0)
@@ -178,11 +194,6 @@ function mayHaveFractions({ tree, tables, binder }: CheckedQuery): boolean {
 
 function isFloat(type: DataType): boolean {
   return isSameType(type, FLOAT)
-}
-
-/** Beside a constant, a FLOAT stays one. */
-function isVariable({ source }: Flow): boolean {
-  return source.kind === 'column' || (isCall(source.expression) && parameterOf(source.expression) === '')
 }
 
 /** The scalars of a type, with their paths. A list has the path of its items, which a function may combine with a scalar. */

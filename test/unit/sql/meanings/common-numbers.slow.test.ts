@@ -51,6 +51,12 @@ test.for([
     '[false, false, false, false]',
   ],
   ['select f v from d union all by name select n v from d', '1.0 16777217.0'],
+  ['select f from d union all from range(16777219, 16777220)', '1.0 16777219.0'],
+  ['select i::int from generate_series(16777219, 16777219) r(i) union select f from d', '1.0 16777219.0'],
+  ['select f from d union all select unnest([16777219])', '1.0 16777219.0'],
+  ['select f from d union all select 16777216 + 3', '1.0 16777219.0'],
+  ['select f from d union all values (16777219), (1234567.89)', '1.0 1234567.89 16777219.0'],
+  ['select f from d union all select 1234567.89', '1.0 1234567.89'],
 ] as const)('keeps all digits: %s', async ([query, expected]) => {
   for (const tuning of [{}, WAYS['by key']]) expect(await textOf(query, { tuning })).toBe(expected)
   expect(warnings.filter(warning => warning.includes('digits'))).toEqual([])
@@ -64,6 +70,7 @@ test.for([
   ['select coalesce(b, a) from d', 'DECIMAL(11,4)'],
   ['select coalesce(wide, b, f::double) from d', 'DOUBLE'],
   ['select f from d union all select 0', 'FLOAT'],
+  ['select f from d union all values (-1), (0.1), (null::int), (2::bigint)', 'FLOAT'],
   ['select coalesce(f, n) from d', 'FLOAT'],
 ] as const)('keeps a type that loses nothing: %s', async ([query, type]) => {
   expect(await textOf(`select distinct typeof(v) from (${query}) t(v)`)).toBe(type)
