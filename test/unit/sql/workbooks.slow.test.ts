@@ -267,6 +267,45 @@ describe('the table in a sheet', () => {
     expect((await read(file, `range = 'b4:c5'`)).rows).toEqual([['1', null]])
   })
 
+  const NAMES = ['name', 'city']
+  const NOTED = ['Ann', 'Oslo', 'vip', 'call back', 'old']
+  const BO = ['Bo', 'Rome']
+
+  test.each<[string, TestCell[][]]>([
+    ['the first record', [NAMES, NOTED, BO, BO]],
+    ['a later record', [NAMES, BO, NOTED, BO]],
+    ['a record below a title and an empty row', [['Staff'], [], NAMES, [], NOTED, BO, BO]],
+  ])('notes beside %s do not make the header a title', async (_, rows) => {
+    for (const options of ['', 'header = true'])
+      expect(await read(sheet(...rows), options)).toMatchObject({
+        columns: expect.stringMatching(/^name VARCHAR, city VARCHAR, C /),
+        rows: { length: 3 },
+      })
+  })
+
+  test.each<[string, TestCell[][], number]>([
+    ['only wide records', [NAMES, NOTED, NOTED], 2],
+    ['a wide last record', [NAMES, BO, NOTED], 3],
+    ['a number below a note', [NAMES, NOTED, BO, BO, [...BO, 5]], 2],
+    ['one column', [['name'], NOTED, ['Bo']], 2],
+  ])('a title that may be the header is refused until range decides: %s', async (_, rows, row) => {
+    const file = sheet(...rows)
+    for (const options of ['', 'header = true'])
+      await expect(read(file, options)).rejects.toThrow(
+        new RegExp(`row 1 is either a title or the header; range = 'A${row}:E'.*range = 'A1:E'`),
+      )
+    expect((await read(file, `range = 'A1:E'`)).rows).toHaveLength(rows.length - 1)
+    expect((await read(file, `range = 'A${row}:E'`)).rows).toHaveLength(rows.length - row)
+  })
+
+  test.each<[string, TestCell[][]]>([
+    ['one text above only text', [['Staff'], NOTED, NOTED]],
+    ['two texts and an empty row', [['Staff', 'June'], [], NOTED, NOTED]],
+    ['two texts above numbers', [['Staff', 'June'], NOTED, [...BO, 1, 2, 3]]],
+  ])('%s is a title', async (_, rows) => {
+    expect((await read(sheet(...rows))).columns).toMatch(/^Ann VARCHAR/)
+  })
+
   test('empty rows and columns are skipped, unless stop_at_empty ends the table or makes the rows NULL', async () => {
     const file = sheet([], ['town', null, 'n'], [], ['Köln', null, 1], [null, ''], ['Oslo', null, 2], [null])
     const [first, second] = CLEAN.rows

@@ -12,8 +12,11 @@ export interface HeadRow {
 export const TITLE_ROWS_MAX = 20
 const YEAR = /^(?:19|20)\d\d$/
 
-/** How many of the rows are titles: they are narrower than a header below them, by half or with an empty row between. */
-export function titleRows(rows: readonly HeadRow[]): number {
+/**
+ * How many of the rows are titles: they are narrower than a header below them, by half or with an empty row between.
+ * `rival` is set if a title may as well be the header, and that header a record.
+ */
+export function titleRows(rows: readonly HeadRow[]): { titles: number; rival?: HeadRow } {
   let titles = 0
   let widest = 0
   for (const [index, { row, cells }] of rows.slice(0, TITLE_ROWS_MAX + 1).entries()) {
@@ -23,7 +26,11 @@ export function titleRows(rows: readonly HeadRow[]): number {
       // A header may lack the name of the first column, as pandas writes an index.
       const lacksCorner = above.cells[0] === undefined && above.cells.filter(Boolean).length === width - 1
       const isApart = above.row < row - 1 || (2 * widest <= width && !lacksCorner)
-      if (isApart && isHeader(rows.slice(index)) === 'yes') titles = index
+      if (isApart && isHeader(rows.slice(index)) === 'yes') {
+        const role = roleOf(rows.slice(titles, index), rows.slice(index))
+        if (role === 'either') return { titles: index, rival: rows[titles]! }
+        if (role === 'title') titles = index
+      }
     }
     widest = Math.max(widest, width)
     // Below a header that has data of another kind under it, wider rows are data too.
@@ -35,7 +42,22 @@ export function titleRows(rows: readonly HeadRow[]): number {
     )
       break
   }
-  return titles
+  return { titles }
+}
+
+/** What the first of some narrow rows is. A wide row of text below them may be a header, or a record with notes beside it. */
+function roleOf(narrow: readonly HeadRow[], table: readonly HeadRow[]): 'title' | 'header' | 'either' {
+  if (isHeader(narrow) !== 'yes') return 'title'
+  const [wide, ...records] = table
+  const names = narrow[0]!.cells
+  const fitting = records.filter(({ cells }) => cells.every((cell, at) => !cell || names[at])).length
+  const allFit = fitting > 0 && fitting === records.length
+  const isProven = hasTextAboveValues(table) || !wide!.cells.every(cell => !cell || isText(cell))
+  const isAdjacent = narrow.at(-1)!.row === wide!.row - 1
+  // A single text is the usual title, also of a list whose other columns are mostly empty.
+  if (names.filter(Boolean).length === 1) return allFit && isAdjacent && !isProven ? 'either' : 'title'
+  if (allFit && !isProven) return 'header'
+  return 2 * fitting > records.length || (isAdjacent && !isProven) ? 'either' : 'title'
 }
 
 /** Whether the first row is a header. 'likely' and 'unlikely' are uncertain, and need a warning. */

@@ -17,6 +17,7 @@ export interface SheetTable {
 export interface SheetReport {
   /** Only the first warning of each topic is reported. */
   warn: (topic: string, message: string) => void
+  /** The error for a sheet that needs an option, which the reason names. */
   refusal: (reason: string) => Error
 }
 
@@ -41,8 +42,14 @@ export function sheetTable(reading: Reading): SheetTable | undefined {
   const head = filled()
     .slice(0, HEAD_ROWS)
     .map(row => ({ row, cells: all.map(column => grid.get(row, column)) }))
-  const titles = range === undefined && hasHeader !== false ? titleRows(head) : 0
+  const { titles, rival } = range === undefined && hasHeader !== false ? titleRows(head) : { titles: 0 }
   const top = head[titles]!.row
+  if (rival !== undefined) {
+    const from = (row: number): string => `range = '${lettersOf(area.left)}${row}:${lettersOf(area.right)}'`
+    throw reading.refusal(
+      `row ${rival.row} is either a title or the header; ${from(top)} leaves the title out, and ${from(rival.row)} reads it as the header`,
+    )
+  }
   const isNamed = hasHeader ?? inferHeader(head.slice(titles), warn)
   const merged = fillMerged(reading, { ...area, top })
   const rows = dataRows(
