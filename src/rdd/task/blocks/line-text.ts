@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { TextDecodingOptions } from '../../../base/content/text-bytes.ts'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { badContent, optionNeeded } from '../../../base/content/bad-content.ts'
 
 const NEWLINE = 0x0a
 const REPLACEMENT = '\ufffd'
@@ -40,7 +40,10 @@ export class LineText {
     if (first === undefined) return
     if (this.#isStrict) {
       const encoding = this.#decoder?.encoding ?? 'UTF-8'
-      throw badContent(
+      // Binary data has control characters, and a truncated file may end within a character.
+      const isDamaged =
+        /[^\P{Cc}\t\r\n]/u.test(text) || (malformed.length === 1 && text.endsWith(REPLACEMENT))
+      throw (isDamaged ? badContent : optionNeeded)(
         this.#path,
         `a line is not in ${encoding}: ${JSON.stringify(first.slice(0, 80))}; name the file's encoding, as in ` +
           `{ encoding: 'windows-1252' }, or replace such bytes with { strict: false }`,

@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/content/bad-content.ts'
+import { optionNeeded } from '../../../base/content/bad-content.ts'
 import { offsetAfterLines } from '../../../rdd/io/formats/csv/csv-shape.ts'
 import {
   DELIMITERS,
@@ -30,7 +30,7 @@ export async function structureOf(file: InspectedFile, context: InspectionContex
   const structure = inferStructure(text, given)
   const { doubt, syntax, skip, headLines, width } = structure
   if (doubt !== undefined)
-    throw badContent(
+    throw optionNeeded(
       file.path,
       doubtText(doubt, options => spelling.options(options)),
     )

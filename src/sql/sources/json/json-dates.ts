@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/content/bad-content.ts'
+import { optionNeeded } from '../../../base/content/bad-content.ts'
 import {
   DATE,
   isDateOrTimestamp,
@@ -64,7 +64,7 @@ export async function nestedFormatWarnings(
       )
     const [short] = classes.get(`${CHANGED}`)?.examples ?? []
     if (short !== undefined)
-      throw badContent(
+      throw optionNeeded(
         inferred.sample.path,
         `column "${nameOf(inferred)}" has ${short}, which the %Y of ${inferred.format} would read as a year before 1000; name %y in ` +
           `${syntax.name(inferred.type.kind === 'date' ? 'dateFormat' : 'timestampFormat')}, ` +

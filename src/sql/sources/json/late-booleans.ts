@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { optionNeeded } from '../../../base/content/bad-content.ts'
 import type { Reading } from '../../../rdd/plan/fragment.ts'
 import { VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Database } from '../../duckdb/database.ts'
@@ -39,7 +39,7 @@ export async function refuseBooleans(
     if (value === undefined) continue
     for (const each of (await staged.split?.()) ?? []) await refuseBooleans(each, reading, used, database)
     const mismatch = { check, value, isParsed: true }
-    throw badContent(staged.file.path, mismatchError('json', syntaxOf(reading), mismatch, check.type))
+    throw optionNeeded(staged.file.path, mismatchError('json', syntaxOf(reading), mismatch, check.type))
   }
 }
 

@@ -1,6 +1,6 @@
 import { appendFile, readFile, rm } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
-import { badContent } from '../../../base/content/bad-content.ts'
+import { badContent, optionNeeded } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { SPREADSHEET_ADVICE, spreadsheetOf } from '../../../base/content/office-files.ts'
 import type { Database } from '../../duckdb/database.ts'
@@ -94,7 +94,7 @@ export class Conversion {
     }
     const report = {
       warn,
-      refusal: (reason: string) => badContent(path, `in the sheet '${sheet.name}', ${reason}`),
+      refusal: (reason: string) => optionNeeded(path, `in the sheet '${sheet.name}', ${reason}`),
     }
     const first = workbook.sheets[0]!
     if (options.sheet === undefined && sheet !== first)

@@ -1,6 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
+import { raw, workbook } from '../../../support/sql/workbooks.ts'
 
 const line = n => `{"n":${n}}\n`
 const CUT = '{"n":9}\n{"n":'
@@ -40,6 +41,7 @@ describe('validate', () => {
       [2],
     ],
     ['a total', 'k,n\na,1\nb,2\nTotal,3\n', {}, { skipFooter: 1 }, [1, 2]],
+    ['a doubtful title', 'k,v\n\nname,n\na,1\n', {}, { skip: 2 }, [1]],
   ])('%s stops the loop until it has the option', async (_, text, before, after, loaded) => {
     let options: object = before
     const { load, read, numbers, warnings } = inbox({ '/in/1': text }, (mesh, paths) =>
@@ -49,6 +51,26 @@ describe('validate', () => {
     options = after
     await load({ validate: read })
     expect([await numbers(), warnings]).toEqual([loaded, []])
+  })
+
+  const sheet = (...last) => workbook([{ rows: [['k', 'n'], ['a', 1], ['b', 2], last] }])
+  const xlsx = (mesh, [path], more = 'header = true') => mesh.sql(`from read_xlsx('${path}', ${more})`)
+  const csv = (mesh, paths, more) => mesh.csv(paths, { header: true, ...more })
+
+  test.each([
+    ['a total in a sheet', xlsx, sheet('Total', 3), 'skip_footer = 1', [1, 2]],
+    ['an error in a sheet', xlsx, sheet(raw('e', '<v>#N/A</v>'), 4), 'ignore_errors = true', [1, 2, 4]],
+    ['a doubtful title in an RDD', csv, 'k,v\n\nname,n\na,1\n', { skip: 2 }, [1]],
+    ['another encoding in an RDD', csv, Buffer.from('n,k\n1,café\n', 'latin1'), { encoding: 'latin1' }, [1]],
+  ])('%s stops the loop until it has the option', async (_, reader, content, option, loaded) => {
+    let more
+    const { load, read, numbers, statuses } = inbox({ '/in/1': content }, (mesh, paths) =>
+      reader(mesh, paths, more),
+    )
+    await expect(load({ validate: read })).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    more = option
+    await load({ validate: read })
+    expect([await numbers(), await statuses()]).toEqual([loaded, []])
   })
 
   test.each([
@@ -68,6 +90,8 @@ describe('validate', () => {
 
   test.each([
     ['JSON lines', undefined, line, CUT],
+    ['a cut character', undefined, line, Buffer.from('{"n":9}\n{"k":"é').subarray(0, -1)],
+    ['binary data', undefined, line, Buffer.from([1, 2, 0xff, 3, 10])],
     ['truncated gzip', undefined, n => gzipSync(line(n)), gzipSync(line(9).repeat(99)).subarray(0, 25)],
     [
       'a parser of the program',

@@ -1,4 +1,4 @@
-import { badContent } from '../../../../base/content/bad-content.ts'
+import { optionNeeded } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
 import { FORMER_READING, formerLayout } from './csv-former.ts'
@@ -63,7 +63,7 @@ export function headOf(
   const inferred = header ? structureOf(path, text, given) : undefined
   const structure = infersForm ? inferred : undefined
   const former = infersForm ? undefined : inferred && formerLayout(text, given, inferred)
-  if (structure?.doubt !== undefined) throw badContent(path, doubtText(structure.doubt, spelt))
+  if (structure?.doubt !== undefined) throw optionNeeded(path, doubtText(structure.doubt, spelt))
   const { trim = structure?.isPadded ?? false, skipEmpty = structure !== undefined && !isSaved } = given
   const options = { ...given, trim, skipEmpty }
   const delimiter = structure?.syntax.delimiter ?? former?.delimiter ?? given.delimiter ?? ','
