@@ -73,7 +73,9 @@ export function deltaTypeOf(type: DataType, column: string): DeltaType {
       const advice =
         type.kind === 'interval'
           ? 'cast it to VARCHAR, or store its seconds with epoch()'
-          : 'cast it to VARCHAR'
+          : type.kind === 'time'
+            ? `if it comes from a CSV or JSON file, declare it as VARCHAR in the reader, which keeps its spelling; otherwise cast it to VARCHAR`
+            : 'cast it to VARCHAR'
       throw sqlInvalid(
         `column "${column}" has the type ${sqlName(type)}, which Delta Lake tables lack: ${advice}`,
       )

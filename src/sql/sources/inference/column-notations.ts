@@ -88,6 +88,7 @@ function inferredFrom(values: Values, given: Evidence): Notations {
     Map.groupBy(values.keys(), ({ sample }) => sample),
     ([{ delimiter, isSaved = false }, own]) => {
       const columns = own.map(column => ({
+        name: column.column,
         values: values.get(column)!.map(value => value.trim()),
         declared: declaredOf(column),
       }))

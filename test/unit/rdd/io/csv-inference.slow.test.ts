@@ -164,6 +164,37 @@ test.each([
   )
 })
 
+describe('a first line that is empty above all numbers', () => {
+  const records = 'Ann,Oslo,1,2\nBo,Rome,3,4\n'
+
+  test.each([
+    ['name,city,,', {}, 2],
+    ['name,city,,', { skip: 0 }, 2],
+    ['Cy,Oslo,,', {}, 3],
+    ['Cy,Bern,n/a,', {}, 3],
+  ])('%j with %j leaves %i records', async (first, options, length) => {
+    const [, frame] = await readings(`${first}\n${records}`, options)
+    expect(frame).toMatchObject({ rows: { length } })
+  })
+
+  test.each(['Name,City,,', 'Cy,Bern,,'])('%j is refused until header decides', async first => {
+    const read = async (options = {}) => (await readings(`${first}\n${records}`, options))[1]
+    expect(await read()).toMatch(/a header that lacks names.*header: true.*header: false/)
+    expect(await read({ header: true })).toMatchObject({ rows: { length: 2 } })
+    expect(await read({ header: false })).toMatchObject({ rows: { length: 3 } })
+  })
+})
+
+test('the name of a column tells versions from dates with dots', async () => {
+  const row = { version: '10.11.12', appVersion: '2024.1.15', version_date: new Date('2012-11-10') }
+  const content = 'version,appVersion,version_date\n10.11.12,2024.1.15,10.11.12\n'
+  expect(await readings(content)).toMatchObject(ofBoth({ rows: [row] }))
+  await expectRows('k,version\na,10.11.2012\n', [{ k: 'a', version: new Date('2012-11-10') }])
+  await expectRows('k,version\na,10.11.12\n', [{ k: 'a', version: new Date('2012-11-10') }], {
+    dateFormat: '%d.%m.%y',
+  })
+})
+
 test.each(['Staff\n', 'Staff,,\n,,\n', '# staff\n'])(
   '%j is a title also above a table of only text',
   async title => {

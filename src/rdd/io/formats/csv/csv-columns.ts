@@ -77,7 +77,11 @@ export class CsvColumns {
     this.#samples = columnSamples(sample, options)
     const columns = this.#samples.map(({ key, values }, index) => {
       const named = namedType(options, key, index) ?? (isInferring(options) ? undefined : 'string')
-      return { values: values.every(hasIsoForm) ? [] : values, declared: named && DECLARED[named] }
+      return {
+        name: String(key),
+        values: values.every(hasIsoForm) ? [] : values,
+        declared: named && DECLARED[named],
+      }
     })
     const delimiter = columns.length > 1 ? sample.delimiter : undefined
     this.sampled = { columns, delimiter, isSaved: isSavedFile(sample.path) }

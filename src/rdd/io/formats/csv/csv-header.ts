@@ -52,6 +52,23 @@ export function headerVerdict(rows: readonly Cells[], names?: Cells): HeaderVerd
   return found.length === 0 || hasIndex(rows) ? 'yes' : numberedHeader(rows)
 }
 
+/**
+ * Judges a first line that is empty above all numbers and dates: a header that lacks names, or a record that lacks values.
+ * Undefined for other lines.
+ */
+export function halfNamedVerdict(rows: readonly Cells[]): 'yes' | 'no' | 'either' | undefined {
+  const [first = [], ...records] = rows
+  const named = [...first.keys()].filter(place => first[place] !== '')
+  const isText = (cell: string): boolean => cell === '' || (!MISSING.test(cell) && kindOf(cell) === undefined)
+  if (named.length === first.length || !first.every(isText) || headerVerdict(rows) !== 'no') return undefined
+  const below = (place: number): string[] => records.map(cells => cells[place] ?? '').filter(Boolean)
+  if (named.some(place => below(place).includes(first[place]!))) return 'no'
+  // `name` above `Ann` and `Bo`.
+  const isLabel = (place: number): boolean =>
+    /^[\p{Ll}_ ]+$/u.test(first[place]!) && below(place).every(cell => /^\p{Lu}/u.test(cell))
+  return named.every(isLabel) ? 'yes' : 'either'
+}
+
 /** pandas and R number the records in a first column without a name. */
 function hasIndex([first = [], ...records]: readonly Cells[]): boolean {
   const isNamed = first.length > 1 && first[0] === '' && first.slice(1).every(Boolean)

@@ -6,6 +6,7 @@ import { notationReader, type NumberNotation } from './csv-numbers.ts'
 
 /** The sampled values of a column, without empty ones. */
 export interface SampledColumn {
+  name?: string
   values: readonly string[]
   /** What its declared type holds. Values that are nothing of the kind are then left to the reader's error. */
   declared?: 'number' | 'date' | 'other' | undefined
@@ -50,6 +51,9 @@ const MARKED_NUMBER = /^-?\d[\d.,'’\s]*(?:[eE][+-]?\d+)?$/
 /** Its items have no sign and no leading zero. */
 const LIST = /^(?:0|[1-9]\d*)(?:(?:,(?:0|[1-9]\d*))*|(?: [1-9]\d*)+)$/
 const IP_ADDRESS = /^\d+(?:\.[0-2]\d\d){3}$/
+/** Versions such as 10.11.12 and 2024.1.15 are valid dates too, so only the name of their column tells them apart. */
+const VERSION = /^(?:\d\d|\d{4})\.\d\d?\.\d\d?$/
+const VERSION_NAME = /(?:versions?|firmware|(?<![a-z])ver\.?)(?:[ _-]?(?:no|nr|number|nummer|id))?$/i
 /** Two-digit years from here on are read as 2040 to 2068, but are as likely to be years of birth. */
 const DOUBTFUL_YEARS_FROM = 2040
 
@@ -165,7 +169,7 @@ function orderOf(format: string): string {
 }
 
 /** The notations in which all values are numbers or dates. */
-function readingsOf({ values, declared }: SampledColumn, { isSaved }: SampledFile): Reading[] {
+function readingsOf({ name = '', values, declared }: SampledColumn, { isSaved }: SampledFile): Reading[] {
   const isDate = (value: string): boolean => dateFormatsOf([value]).length > 0
   if (declared === 'date') {
     const dates = values.filter(value => isDate(value) && !/^\d{4}-/.test(value))
@@ -174,6 +178,7 @@ function readingsOf({ values, declared }: SampledColumn, { isSaved }: SampledFil
     return dateReadings([...alike].sort((a, b) => b.length - a.length)[0] ?? [])
   }
   if (declared === 'number') return numberReadings(values.filter(value => MARKED_NUMBER.test(value)))
+  if (VERSION_NAME.test(name) && values.every(value => VERSION.test(value))) return []
   if (values.length > 0 && isDate(values[0]!)) return declared === undefined ? dateReadings(values) : []
   return isSaved || !values.every(value => MARKED_NUMBER.test(value)) ? [] : numberReadings(values)
 }

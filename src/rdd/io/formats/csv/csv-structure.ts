@@ -1,4 +1,4 @@
-import { hasOnlyNames, headerVerdict, kindOf, provesHeader } from './csv-header.ts'
+import { halfNamedVerdict, hasOnlyNames, headerVerdict, kindOf, provesHeader } from './csv-header.ts'
 import type { Cells, HeaderVerdict } from './csv-header.ts'
 import type { CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
@@ -45,7 +45,10 @@ export interface CsvStructure {
 /** Why a file cannot be read without an option. All readers have the options of the remedies. */
 export interface Doubt {
   problem: string
-  remedies: [options: { skip?: number; delimiter?: string; quote?: string }, effect: string][]
+  remedies: [
+    options: { skip?: number; delimiter?: string; quote?: string; header?: boolean },
+    effect: string,
+  ][]
 }
 
 interface Row {
@@ -76,6 +79,14 @@ export const DELIMITERS = ['\t', ';', ',', '|']
 /** Excel takes the delimiter from such a first line. */
 export const DELIMITER_LINE = /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i
 
+const HEADER_DOUBT: Doubt = {
+  problem: 'its first line is either a header that lacks names, or a record that lacks values',
+  remedies: [
+    [{ header: true }, 'reads it as the header'],
+    [{ header: false }, 'as a record'],
+  ],
+}
+
 /** Whether a job of Shoal or Spark has written the file. It has no title, padding or total, and its empty rows are data. */
 export function isSavedFile(path: string): boolean {
   return /(?:^|\/)part-\d{5}[^/]*$/.test(path)
@@ -103,7 +114,10 @@ export function inferStructure(text: string, given: GivenStructure): CsvStructur
   const { syntax, rows } = division
   const [first, ...records] = rows
   const cells = rows.filter(row => !row.isMalformed).map(row => row.cells)
-  const header = given.header === undefined ? headerVerdict(cells, given.names) : given.header ? 'yes' : 'no'
+  const mayLackNames = given.header === undefined && given.names === undefined && !given.isSaved
+  const halfNamed = mayLackNames ? halfNamedVerdict(cells) : undefined
+  const isNamed = halfNamed === 'yes' || given.header
+  const header = isNamed === undefined ? headerVerdict(cells, given.names) : isNamed ? 'yes' : 'no'
   // Above the records of a file without a header, an empty row is one of them.
   const skip = above + (header === 'yes' && first !== undefined ? first.line - 1 : 0)
   const width = first?.values.length ?? 0
@@ -126,6 +140,7 @@ export function inferStructure(text: string, given: GivenStructure): CsvStructur
       (hasPadding(first) || (width > 2 && records.length > 1 && records.every(hasPadding))),
     doubt:
       titleDoubt(division, above) ??
+      (halfNamed === 'either' ? HEADER_DOUBT : undefined) ??
       (given.trustsQuotes || given.isSaved ? undefined : quoteDoubt(division, above)),
   }
 }
