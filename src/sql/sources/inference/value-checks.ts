@@ -23,8 +23,6 @@ export const PLAIN_NUMBER = String.raw`\s*-?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?
 export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
 /** 1.000 is an integer whether its point is decimal or separates thousands. */
 export const WHOLE_THOUSANDS = String.raw`\s*-?[1-9]\d{0,2}\.000`
-/** 3:45 and 16:9 are as likely to be a length, a score or a ratio. */
-export const SHORT_TIME = String.raw`\s*(?:\d:\d\d?|\d\d:\d)\s*`
 /** 9,50 and 25/03/2024, which sort wrongly as text as well. */
 const LOCAL_VALUE = String.raw`\s*-?\d[\d.]*,\d+(?:\.\d+)?\s*|\s*\d\d?[-./]\d\d?[-./]\d{4}(?: \d.*)?`
 /** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
@@ -274,11 +272,7 @@ function inferredRules(
         ],
       ]
     case 'time':
-      return [
-        [`${length} = 8`, 'NULL'],
-        [`NOT ${matches(text, `\\s*${time}\\s*`)} OR ${matches(text, SHORT_TIME)}`, CHANGED],
-        nanoseconds,
-      ]
+      return [[`${length} <= 8`, 'NULL'], [`NOT ${matches(text, `\\s*${time}\\s*`)}`, CHANGED], nanoseconds]
     case 'timestamp': {
       if (type.unit === 'ns') return [[`NOT ${matches(text, `${ISO_DATE}(?:[ T]${time})?\\s*`)}`, CHANGED]]
       const fits = (chars: number, unit: number): string =>

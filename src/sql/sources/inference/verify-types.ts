@@ -13,16 +13,7 @@ import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { nameOf, mismatchWarning, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import {
-  CHANGED,
-  leafVerdict,
-  matches,
-  parsed,
-  PLAIN_NUMBER,
-  plainText,
-  SHORT_TIME,
-  SUSPECT,
-} from './value-checks.ts'
+import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
 import { ambiguousUse, type Evidence } from '../../../rdd/io/formats/csv/csv-notation.ts'
 import { applyNotations, notationsOf } from './column-notations.ts'
 import { InferenceWarnings } from './inference-warnings.ts'
@@ -150,8 +141,6 @@ function classOf(inferred: InferredColumn, text: string, { format, isLenient }: 
   const value = parsed(inferred, text)
   const unparsed = isLenient ? `WHEN ${value} IS NULL THEN 'ignored'` : ''
   const verdict = `(${leafVerdict({ ...inferred, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
-  if (type.kind === 'time')
-    return `CASE WHEN ${matches(text, SHORT_TIME)} THEN 'short' ELSE coalesce(${verdict}, '') END`
   if (isSameType(type, HUGEINT))
     return `coalesce(${verdict}, CASE WHEN TRY_CAST(${text} AS BIGINT) IS NULL THEN 'wide' ELSE '' END)`
   if (!isSameType(type, BIGINT) && !isSameType(type, DOUBLE)) return `coalesce(${verdict}, '')`
@@ -217,14 +206,6 @@ async function correctedType(
   if (inferred.type.kind === 'boolean') return booleanType(inferred, [...classes.keys()], warnings)
   const hasCodes = classes.has('code') || (classes.has('power') && !classes.has('fraction'))
   if (hasCodes) return VARCHAR
-  const [short] = classes.get('short')?.examples ?? []
-  if (short !== undefined) {
-    const { format, syntax } = verification
-    // A DataFrame cannot declare TIME.
-    const asTime = syntax.isFrame ? '' : `, and 'TIME' reads it as one`
-    const advice = `"${short}" need not be a time of day. ${typeAdvice(format, syntax, inferred, 'VARCHAR')} makes it plain text${asTime}`
-    return { ...VARCHAR, ambiguous: ambiguousUse(nameOf(inferred), advice) }
-  }
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
   if (isSameType(inferred.type, HUGEINT) && classes.keys().every(name => name === '')) return BIGINT
   if (isTemporal(inferred.type) && classes.has(`${SUSPECT}`))

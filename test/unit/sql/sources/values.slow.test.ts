@@ -42,8 +42,6 @@ describe('clean files keep their types, and give no warning', () => {
     ['TIME', ['10:00:00', '23:59:59.123456']],
     ['TIMESTAMP', ['2024-01-02 10:00:00', '2024-01-02 10:00:00.123']],
     ['TIMESTAMP WITH TIME ZONE', ['2024-01-02 10:00:00+00']],
-    ['VARCHAR', ['3:45', '12:05']],
-    ['VARCHAR', ['16:9']],
     ['VARCHAR', ['01067', '10115', '80331']],
     ['VARCHAR', ['12', '7', '9', '12a']],
     ['VARCHAR', ['Room 12', 'Route 66']],
@@ -110,34 +108,12 @@ describe('clean files keep their types, and give no warning', () => {
   })
 })
 
-describe('a time without seconds', () => {
-  test.each([
-    ['csv', column('3:45', '12:05'), 'types'],
-    ['json', '{"v":"3:45"}\n{"v":"12:05"}\n', 'schema'],
-  ])(
-    'with one digit stays text in %s, and is a time only if it is declared',
-    async (format, text, option) => {
-      await using mesh = createLocal({ files: { '/t': text } })
-      await mesh.execute(`create table songs as ${V}`)
-      expect(await mesh.sql('from songs').collect()).toEqual([{ v: '3:45' }, { v: '12:05' }])
-      await expect(ask(text, `select max(v) from '/t'`)).rejects.toThrow(/need not be a time of day.*'TIME'/)
-      const declared = `select max(v) from read_${format}('/t', ${option} = {v: 'TIME'})`
-      expect((await ask(text, declared)).rows).toEqual(['12:05:00'])
-    },
-  )
-
-  test('with one digit fails a query after a sample of times', async () => {
-    const text = `k,v\n${'a,10:30\n'.repeat(200_000)}a,3:45\n`
-    await expect(ask(text, `select min(v) from '/t'`)).rejects.toThrow(/3:45.*VARCHAR/)
-  })
-
-  test('with two digits is a TIME, which a table stores as it is spelled by following the advice', async () => {
-    await using mesh = createLocal({ files: { '/t': column('03:45') } })
-    await expect(mesh.execute(`create table songs as ${V}`)).rejects.toThrow('as VARCHAR in the reader')
-    await mesh.execute(`create table songs as select v from read_csv('/t', types = {v: 'VARCHAR'})`)
-    await mesh.execute(`insert into songs ${V}`)
-    expect(await mesh.sql('from songs').collect()).toEqual([{ v: '03:45' }, { v: '03:45' }])
-  })
+test.each(['03:45', '3:45'])('a table stores the TIME %s as it is spelled', async v => {
+  await using mesh = createLocal({ files: { '/t': column(v) } })
+  await expect(mesh.execute(`create table songs as ${V}`)).rejects.toThrow('as VARCHAR in the reader')
+  await mesh.execute(`create table songs as select v from read_csv('/t', types = {v: 'VARCHAR'})`)
+  await mesh.execute(`insert into songs ${V}`)
+  expect(await mesh.sql('from songs').collect()).toEqual([{ v }, { v }])
 })
 
 describe('files of one table', () => {
