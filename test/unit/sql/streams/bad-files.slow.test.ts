@@ -63,12 +63,12 @@ describe('validate', () => {
     ['a doubtful title in an RDD', csv, 'k,v\n\nname,n\na,1\n', { skip: 2 }, [1]],
     ['another encoding in an RDD', csv, Buffer.from('n,k\n1,café\n', 'latin1'), { encoding: 'latin1' }, [1]],
   ])('%s stops the loop until it has the option', async (_, reader, content, option, loaded) => {
-    let more
+    const given = []
     const { load, read, numbers, statuses } = inbox({ '/in/1': content }, (mesh, paths) =>
-      reader(mesh, paths, more),
+      reader(mesh, paths, ...given),
     )
     await expect(load({ validate: read })).rejects.toMatchObject({ code: 'BAD_CONTENT' })
-    more = option
+    given.push(option)
     await load({ validate: read })
     expect([await numbers(), await statuses()]).toEqual([loaded, []])
   })
