@@ -7,6 +7,6 @@
 export * from './client.ts'
 export * from './worker.ts'
 export { createLocal, type LocalDatasets, type LocalOptions } from './api/local-datasets.ts'
-export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
+export { expireCopies } from './duckdb/parquet/copy-cache.ts'
 export { withLists } from './duckdb/sql-types.ts'
 export { hasFormerSql, repeatableShuffles } from './upgrade/former-plans.ts'

@@ -276,7 +276,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/duckdb': [
     {
-      parquet: 'decompressed-copy file-statistics parquet-chunks parquet-copy unsupported-chunks',
+      parquet: 'copy-cache decompressed-copy file-statistics parquet-chunks parquet-copy unsupported-chunks',
       version: 'faults macros settings supported',
     },
   ],
@@ -324,7 +324,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
       parquet:
-        'checked-projection joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
+        'cached-joins checked-projection joined-parquet oversized-groups parquet-table projection row-groups staged-batches',
       workbook: 'workbook-files',
     },
     {

@@ -208,7 +208,9 @@ export interface NativePorts {
   pathPrefix: string
   /** For files that the workers of the peer share. It is emptied when the peer starts. */
   copiesDirectory?: string
-  /** The same for the tasks of the running job. They create it, and the peer removes it when the job has ended. */
+  /** Limits them further than a peer does. */
+  copiesBytesMax?: number
+  /** For files that the tasks of the running job share. They create it, and the peer removes it when the job has ended. */
   jobDirectory?(): string
   /** Disk space to leave free. */
   diskReserveBytes: number
@@ -218,6 +220,11 @@ export interface NativePorts {
   /** The files of this peer's blocks. `read` throws for a block that is damaged or not here. */
   blocks?: { pathOf(blockId: string): string; read(blockId: string): Iterable<Uint8Array> }
 }
+
+/** The part of these ports that lies on a peer's disk. */
+export type PeerFiles = Required<
+  Pick<NativePorts, 'pathPrefix' | 'copiesDirectory' | 'diskReserveBytes' | 'blocks'>
+>
 
 export type { CachedSource }
 

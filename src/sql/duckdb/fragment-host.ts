@@ -19,6 +19,8 @@ export interface FragmentHost {
   plannedBytes?: number | undefined
   /** Reads with checksums verified, from whichever peer has the bytes. */
   open(file: StoredFile): ByteSource
+  /** Like `FileResolver.readSmall`, where each `open` would cost a round trip. */
+  readSmall?(files: readonly StoredFile[]): AsyncIterable<Uint8Array | undefined> | undefined
   /**
    * Only this many rows of each row group will be read, so later Parquet pages are not fetched. Must not be combined
    * with `native.copiesDirectory`, whose copies other tasks read.

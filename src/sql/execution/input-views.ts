@@ -48,7 +48,7 @@ interface InputRows {
 
 /** Stages a task's inputs in DuckDB's directory, and creates a view for each. */
 export class InputViews {
-  readonly stager: RangeStager
+  readonly #stager: RangeStager
   /** Exchanges are fetched once for all attempts. */
   readonly #fetched = new Map<InputSource, InputFile[]>()
   readonly #database: Database
@@ -76,7 +76,7 @@ export class InputViews {
     this.#callsMax = traits.callsMax
     this.#host = host
     this.#signal = signal
-    this.stager = new RangeStager(database, host, signal)
+    this.#stager = new RangeStager(database, host, signal)
   }
 
   /**
@@ -84,6 +84,16 @@ export class InputViews {
    * @param inBatches See `RangeStager.stage`.
    */
   async create(inBatches: boolean): Promise<StagedInput[]> {
+    const inputs = await this.stage(inBatches)
+    const views = inputs.map(
+      input => `CREATE OR REPLACE TEMP VIEW ${identifier(input.name)} AS ${input.sqlOf(input.files)}`,
+    )
+    if (views.length > 0) await this.#database.run(views.join(';'))
+    return inputs
+  }
+
+  /** Like `create`, but leaves it to the caller to put the inputs' queries into its own. */
+  async stage(inBatches: boolean): Promise<StagedInput[]> {
     this.#scans = []
     const inputs: StagedInput[] = []
     for (const input of this.#inputs) {
@@ -97,11 +107,7 @@ export class InputViews {
       inputs.push({ name, files: rows.files, sqlOf })
     }
     this.#isJsonChecked = true
-    const views = inputs.map(
-      input => `CREATE OR REPLACE TEMP VIEW ${identifier(input.name)} AS ${input.sqlOf(input.files)}`,
-    )
-    if (this.#hasChecks()) views.unshift(`CREATE TEMP SEQUENCE IF NOT EXISTS ${SUSPECTS}`)
-    if (views.length > 0) await this.#database.run(views.join(';'))
+    if (this.#hasChecks()) await this.#database.run(`CREATE TEMP SEQUENCE IF NOT EXISTS ${SUSPECTS}`)
     return inputs
   }
 
@@ -187,7 +193,7 @@ export class InputViews {
       const index = scan.files[first]!.reading
       const reading = scan.readings[index]!
       const skipped = await skippedRowsOf(scan.files[first]!, this.#host)
-      for (const staging of await this.stager.stage(group, scan, wanted, inBatches)) {
+      for (const staging of await this.#stager.stage(group, scan, wanted, inBatches)) {
         const fitted = await schema?.adapt(staging)
         const names = fitted?.names ?? reading.names
         const isLarge = (staging.size?.decodedBytes ?? 0) > OWN_READER_BYTES && staging.rows === undefined

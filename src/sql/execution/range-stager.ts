@@ -15,6 +15,7 @@ import { readsJsonLines } from '../sources/files/record-limits.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
 import { sizeOfGroups, sizeOfText } from '../sources/files/staged-size.ts'
 import { inLineBatches } from '../sources/json/line-batches.ts'
+import { cachedJoin } from '../sources/parquet/cached-joins.ts'
 import { mayMoveRows, parquetJoiner } from '../sources/parquet/joined-parquet.ts'
 import { hasOversizedGroup } from '../sources/parquet/oversized-groups.ts'
 import { checkedProjection } from '../sources/parquet/checked-projection.ts'
@@ -32,10 +33,6 @@ export class RangeStager {
     this.#database = database
     this.#host = host
     this.#signal = signal
-  }
-
-  get hasStaged(): boolean {
-    return this.#staged.size > 0
   }
 
   /**
@@ -83,9 +80,11 @@ export class RangeStager {
       newPath: () => this.#database.newPath(),
       alone: file => this.#alone(file, scan, wanted),
     }
-    return scan.format === 'parquet'
-      ? stageJoined(files, parquetJoiner(scan, reading, wanted), stager)
-      : stageJoined(files, textJoiner(scan, reading), stager)
+    if (scan.format !== 'parquet') return stageJoined(files, textJoiner(scan, reading), stager)
+    const way = [reading, scan.table === undefined, scan.mapping, columnsKey(wanted)]
+    return cachedJoin(files, way, stager, () =>
+      stageJoined(files, parquetJoiner(scan, reading, wanted), stager),
+    )
   }
 
   async #alone(file: Unstaged, scan: Scan, wanted: readonly TypedColumn[]): Promise<Staged> {
@@ -158,7 +157,11 @@ function keyOf(group: readonly ScannedRange[], scan: Scan, wanted: readonly Type
           mayMoveRows(reading),
           readsJsonLines(reading.options),
         ],
-    [...new Set(wanted.map(({ name, type }) => `${name} ${sqlName(type)}`))],
+    columnsKey(wanted),
     scan.mapping,
   ])
+}
+
+function columnsKey(columns: readonly TypedColumn[]): string[] {
+  return [...new Set(columns.map(({ name, type }) => `${name} ${sqlName(type)}`))]
 }

@@ -6,7 +6,6 @@ import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { parseFragment, type TypedFragment } from '../duckdb/typed-plan.ts'
 import { avoidFaults } from '../parser/faults/avoid-faults.ts'
 import { InputViews } from './input-views.ts'
-import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
 import { OversizedFile } from './result-copies.ts'
 import { rowsOf } from './row-values.ts'
 import { savedFiles } from './saved-files.ts'
@@ -15,21 +14,12 @@ import { renamed } from '../duckdb/sql-text.ts'
 import { defineFunctions } from '../udf/define-functions.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
 import { upgradeFragment } from '../upgrade/upgrade-fragment.ts'
-import type { StagedInput } from './staged-input.ts'
 import { withinMemory } from './within-memory.ts'
 import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 import { declareWarnings, reportWarnings } from '../duckdb/row-warnings.ts'
 import { TaskProfile } from './task-profile.ts'
 import type { UdfProfile } from '../../rdd/plan/schema/step-profile.ts'
 import { savedVectors } from './saved-vectors.ts'
-
-const MIB = 2 ** 20
-/** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
-const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
-/** A sweep lists and inspects every copy, which costs more than a small task. */
-const SWEEP_PAUSE_MS = 1_000
-
-let sweepTimer: NodeJS.Timeout | undefined
 
 /** Runs one task of a fragment in DuckDB, and yields the elements for its kind of output. */
 export async function* runFragment(
@@ -62,21 +52,13 @@ export async function* runFragment(
     const fragment = await upgradeFragment(parsed, database)
     const views = new InputViews(database, fragment, host, signal)
     asFileError = error => views.asFileError(error)
-    const stage = (inBatches: boolean): Promise<StagedInput[]> =>
-      profile
-        .time('fetchMs', () => views.create(inBatches))
-        .finally(() => {
-          const { copiesDirectory } = host.native
-          if (copiesDirectory !== undefined && views.stager.hasStaged)
-            sweepSoon(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
-        })
     yield* withinMemory({
       database,
       fragment: { ...fragment, sql: await avoidFaults(fragment.sql, database, settings.functions) },
       host: { ...host, awaitMemory: bytes => profile.time('memoryWaitMs', () => host.awaitMemory(bytes)) },
       spillBytes,
       profile,
-      stage,
+      stage: inBatches => profile.time('fetchMs', () => views.create(inBatches)),
       outputOf: (sql, buffers) => outputOf(database, { ...fragment, sql }, host, buffers),
     })
     database.onStatementEnd = undefined
@@ -94,14 +76,6 @@ export async function* runFragment(
   } finally {
     host.addProfile?.(profile.finish(udfs))
   }
-}
-
-/** Sweeps once for all tasks that stage their files until then. */
-function sweepSoon(directory: string, bytesMax: number): void {
-  sweepTimer ??= setTimeout(() => {
-    sweepTimer = undefined
-    void sweepCopies(directory, bytesMax)
-  }, SWEEP_PAUSE_MS).unref()
 }
 
 function withAdvice(reason: string): string {

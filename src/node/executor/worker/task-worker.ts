@@ -1,9 +1,8 @@
-import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isMainThread, type Transferable } from 'node:worker_threads'
 import { inspectTemporalValues } from '../../../base/temporal.ts'
-import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
-import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
+import { fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
+import { readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
   corruptPartition,
   decodeValue,
@@ -28,6 +27,7 @@ import { WorkerCache } from './worker-cache.ts'
 import { processPort } from './process-port.ts'
 import { OutputCredit } from './output-credit.ts'
 import { PartWriter } from './part-writer.ts'
+import { peerFilesOf } from './peer-files.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { SpillFiles } from './spill-files.ts'
 import { UncaughtErrors } from './uncaught-errors.ts'
@@ -47,7 +47,7 @@ import {
   type FromWorker,
   type ToWorker,
 } from './worker-protocol.ts'
-import { copiesDirectoryIn, fragmentSource, tableChecker } from '../../../sql/worker.ts'
+import { fragmentSource, tableChecker } from '../../../sql/worker.ts'
 
 /** How long a task may take to end after an uncaught error. */
 const UNCAUGHT_GRACE_MS = 200
@@ -64,6 +64,7 @@ const { settings, cells, memory, filePrefix } = port
 usePackagesOf(settings.packages)
 inspectTemporalValues()
 const disk = { prefix: filePrefix, reserveBytes: settings.diskReserveBytes, peer: settings.self }
+const peerFiles = peerFilesOf(settings, filePrefix)
 const spills = new SpillFiles({ ...disk, directory: settings.spillDirectory })
 const runner = new TaskRunner({ fragmentSource, tableChecker })
 /** Decoded lazily, because the tasks that came with a plan may be recalled. */
@@ -186,16 +187,10 @@ const ports: TaskPorts = {
   resultFileBytesMin: RESULT_FILE_BYTES_MIN,
   native: {
     peer: settings.self,
-    pathPrefix: join(settings.cacheDirectory, filePrefix),
-    copiesDirectory: copiesDirectoryIn(settings.cacheDirectory),
+    ...peerFiles,
     jobDirectory: () => jobDirectoryOf(settings.cacheDirectory, running.jobId),
-    diskReserveBytes: settings.diskReserveBytes,
     workers: settings.workers,
     tasksBytes: settings.tasksBytes,
-    blocks: {
-      pathOf: blockPath,
-      read: block => readBlockFile(blockPath(block), { block, peer: settings.self }),
-    },
   },
 }
 
@@ -217,10 +212,6 @@ function openPart(isNamed: boolean): PartWriter {
       } else post({ type: 'drafted', task, piece: chunk })
     },
   })
-}
-
-function blockPath(blockId: string): string {
-  return blockDataPath(settings.dataDirectory, asBlockId(blockId))
 }
 
 function outputFileName(): string {
@@ -248,7 +239,7 @@ async function* readBlock(
   const mayBeHere = holders.length === 0 || holders.includes(settings.self)
   if (mayBeHere && !isProgramBlock(blockId) && readAhead?.has(blockId) !== true) {
     try {
-      const path = blockPath(blockId)
+      const path = peerFiles.blocks.pathOf(blockId)
       for (const chunk of readBlockFile(path, { start, end, block: blockId, peer: settings.self })) {
         // The reader may free it.
         const { byteLength } = chunk

@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs'
 import { DecompressedLayout } from '../../../rdd/io/formats/parquet/rewrite/decompressed-layout.ts'
 import { bytesOf, columnCount, copyChunks, type CopyRequest } from './parquet-chunks.ts'
-import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
+import { sweepSoon } from './copy-cache.ts'
+import { copiedColumns, linkComplete, ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 
 /** A task uses the decompressed copy if at least this fraction of the bytes it needs has been read before. */
@@ -18,6 +19,10 @@ export async function copyDecompressed(request: CopyRequest, plain: string): Pro
   const shared = `${plain}.decompressed`
   const columns = columnCount(groups)
   const layout = new DecompressedLayout(groups, source.sizeBytes)
+  if (linkComplete(shared, path, { sizeBytes: layout.sizeBytes, columns }, chunks)) {
+    host.countRead(bytesOf(chunks))
+    return true
+  }
   const inPlain = copiedColumns(plain, { sizeBytes: source.sizeBytes, columns })
   const inShared = copiedColumns(shared, { sizeBytes: layout.sizeBytes, columns })
   const again = chunks.filter(({ column }) => inPlain.has(column) || inShared.has(column))
@@ -34,6 +39,7 @@ export async function copyDecompressed(request: CopyRequest, plain: string): Pro
     isFilled = missing.length === 0 || (await fill(copy, missing, layout, request))
     if (isFilled) host.countRead(bytesOf(chunks) - bytesOf(missing))
   }
+  sweepSoon(host.native)
   if (!isFilled) for (const unused of [shared, path]) rmSync(unused, { force: true })
   else if (inPlain.values().every(each => inShared.has(each) || chunks.some(({ column }) => column === each)))
     rmSync(plain, { force: true })

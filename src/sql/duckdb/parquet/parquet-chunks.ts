@@ -1,4 +1,5 @@
 import { inParallel } from '../../../base/parallel.ts'
+import type { NativePorts } from '../../../rdd/plan/task.ts'
 import type { ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import type {
@@ -15,7 +16,7 @@ const READS_MAX = 4
 /** The parts of a stored Parquet file that a task needs locally. */
 export interface CopyRequest {
   /** See `FragmentHost`. */
-  host: { free(bytes: Uint8Array): void; countRead(bytes: number): void }
+  host: { native: NativePorts; free(bytes: Uint8Array): void; countRead(bytes: number): void }
   /** Usable free disk space. */
   spareBytes(): number
   signal: AbortSignal

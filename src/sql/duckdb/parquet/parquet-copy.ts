@@ -1,15 +1,10 @@
-import { closeSync, linkSync, mkdirSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs'
-import { readdir, rm, stat, utimes } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { closeSync, openSync, readSync, rmSync, statSync, unlinkSync, writeSync } from 'node:fs'
+import { utimes } from 'node:fs/promises'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import { sleep } from '../../../base/time/deadline.ts'
 import { PARQUET_MAGIC } from '../../../rdd/io/formats/parquet/footer/file-tail.ts'
+import { tryLink } from './copy-cache.ts'
 
-/** A copy has no checksums, so it expires this long after its last write. */
-const LIFETIME_MS = 600_000
-const SWEEP_EVERY_MS = 15_000
-/** The unit of `Stats.blocks`. */
-const DISK_BLOCK_BYTES = 512
 /** A claim is a lease. It is taken over if its worker stops renewing it. */
 const CLAIM = { renewMs: 500, staleMs: 5_000, pollMaxMs: 10 } as const
 
@@ -83,15 +78,18 @@ export function copiedColumns(shared: string, { sizeBytes, columns }: Omit<CopyL
   return new Set(marks.keys().filter(column => marks[column] === 1))
 }
 
-/** False when there is no such file, when the name is taken, or on a disk without hard links. */
-function tryLink(existing: string, path: string): boolean {
-  try {
-    mkdirSync(dirname(path), { recursive: true })
-    linkSync(existing, path)
-    return true
-  } catch {
-    return false
-  }
+/** Links a shared copy to `path` if it has all these columns. */
+export function linkComplete(
+  shared: string,
+  path: string,
+  layout: Omit<CopyLayout, 'tail'>,
+  chunks: readonly { column: number }[],
+): boolean {
+  if (!tryLink(shared, path)) return false
+  const copied = copiedColumns(path, layout)
+  if (chunks.every(({ column }) => copied.has(column))) return true
+  unlinkSync(path)
+  return false
 }
 
 /**
@@ -102,7 +100,6 @@ export async function claimCopy(shared: string, signal: AbortSignal): Promise<Di
   const path = `${shared}.claim`
   for (let pollMs = 1; ; pollMs = Math.min(pollMs + 1, CLAIM.pollMaxMs)) {
     try {
-      mkdirSync(dirname(path), { recursive: true })
       closeSync(openSync(path, 'wx'))
       break
     } catch (error) {
@@ -119,33 +116,5 @@ export async function claimCopy(shared: string, signal: AbortSignal): Promise<Di
       clearInterval(timer)
       rmSync(path, { force: true })
     },
-  }
-}
-
-/** Where the workers of a peer share copies, given the directory of its cached partitions. */
-export function copiesDirectoryIn(cacheDirectory: string): string {
-  return join(cacheDirectory, 'copies')
-}
-
-/** Removes old copies until the signal aborts. This is the peer's job, because idle workers exit. */
-export function expireCopies(directory: string, signal: AbortSignal): void {
-  const timer = setInterval(() => void sweepCopies(directory, Infinity), SWEEP_EVERY_MS).unref()
-  signal.addEventListener('abort', () => clearInterval(timer))
-}
-
-/** Evicts the copies that would expire before the next sweep, and the oldest ones beyond `bytesMax`. Never rejects. */
-export async function sweepCopies(directory: string, bytesMax: number): Promise<void> {
-  const copies: { path: string; ageMs: number; bytes: number }[] = []
-  // The directory may not exist yet, and other processes sweep it concurrently.
-  for (const name of await readdir(directory).catch(() => [])) {
-    const path = join(directory, name)
-    const stats = await stat(path).catch(() => undefined)
-    if (stats !== undefined)
-      copies.push({ path, ageMs: Date.now() - stats.mtimeMs, bytes: stats.blocks * DISK_BLOCK_BYTES })
-  }
-  let totalBytes = 0
-  for (const { path, ageMs, bytes } of copies.sort((a, b) => a.ageMs - b.ageMs)) {
-    totalBytes += bytes
-    if (ageMs + SWEEP_EVERY_MS > LIFETIME_MS || totalBytes > bytesMax) await rm(path).catch(() => undefined)
   }
 }

@@ -29,6 +29,8 @@ export interface Staged extends Staging {
   size?: StagedSize
   /** The mask of `DeletedRows` for the staged row groups of a file with a deletion vector. */
   deleted?: Buffer
+  /** Set for small files that were read whole: how many this one consists of. */
+  joinedFiles?: number
   /** Set for combined files, of which `file` is the first. Stages each of them separately. */
   split?: () => Promise<Staging[]>
 }
@@ -80,20 +82,24 @@ export async function stageJoined<P extends Part>(
     const { files: joined, parts, bytes } = open
     if (joined.length === 0) return
     open = { files: [], parts: [], bytes: 0 }
-    const staging = { ...joined[0]!, path: stager.newPath(), footer: parts[0]!.footer }
+    const staging = joinedStaging(joined, stager.newPath(), parts[0]!.footer, stager)
     const content = parts.length === 1 ? parts[0]!.content : Buffer.concat(joiner.join(parts))
     writeFileSync(staging.path, content, { flag: 'wx' })
-    staged.push(parts.length === 1 ? staging : { ...staging, split: splitting(joined, stager) })
+    staged.push(staging)
     uncheckedBytes += bytes
     if (uncheckedBytes < CHECKED_BYTES) return
     checkFreeSpace(CHECKED_BYTES, dirname(staging.path), staging.host)
     uncheckedBytes = 0
   }
+  const batch = files[0]?.host.readSmall?.(files.map(({ file }) => file))?.[Symbol.asyncIterator]()
+  await using _batch = { [Symbol.asyncDispose]: async () => void (await batch?.return?.()) }
   for (const each of files) {
     const { host, file, signal } = each
     signal.throwIfAborted()
     const source = host.open(file)
-    const part = await joiner.partOf(each, await collect(source.bytes(0, source.sizeBytes), JOINED.fileBytes))
+    const read: Uint8Array | undefined = (await batch?.next())?.value
+    const stored = read ?? (await collect(source.bytes(0, source.sizeBytes), JOINED.fileBytes))
+    const part = await joiner.partOf(each, stored)
     const isFull = open.bytes >= JOINED.bytes || open.files.length >= JOINED.files
     if (isFull || part?.common === undefined || open.parts[0]?.common?.equals(part.common) !== true) close()
     if (part === undefined) {
@@ -106,6 +112,17 @@ export async function stageJoined<P extends Part>(
   }
   close()
   return staged
+}
+
+/** Describes the local file that these small files have become. */
+export function joinedStaging(
+  files: readonly Unstaged[],
+  path: string,
+  footer: ParquetFooter | undefined,
+  stager: Stager,
+): Staged {
+  const staging = { ...files[0]!, path, footer, keepsFooter: true, joinedFiles: files.length }
+  return files.length === 1 ? staging : { ...staging, split: splitting(files, stager) }
 }
 
 function splitting(files: readonly Unstaged[], stager: Stager): () => Promise<Staging[]> {

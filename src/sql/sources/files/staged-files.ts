@@ -15,7 +15,8 @@ import { RecordLimits } from './record-limits.ts'
 import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
 import { firstPages } from '../../../rdd/io/formats/parquet/rewrite/first-pages.ts'
 import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
-import { claimCopy, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
+import { sweepSoon } from '../../duckdb/parquet/copy-cache.ts'
+import { claimCopy, linkComplete, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
 import type { ColumnChunk, Extent } from '../../../rdd/io/formats/parquet/footer/chunk-metadata.ts'
 import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { dropMalformedLines, warnOfDropped } from './malformed-records.ts'
@@ -91,12 +92,11 @@ export async function stageParquet(
   const request = { host, spareBytes, signal, path, source, footer, groups, chunks }
   // A second copy would fetch remote bytes again, and decompressing holds a whole chunk in memory.
   if (shared && !isRemote && !isOvercommitted(host) && (await copyDecompressed(request, shared))) return
+  const layout = { sizeBytes: source.sizeBytes, columns: columnCount(groups) }
+  if (shared && linkComplete(shared, path, layout, chunks)) return host.countRead(bytesOf(chunks))
   using _claim = shared && isRemote ? await claimCopy(shared, signal) : undefined
-  using copy = new ParquetCopy(path, shared, {
-    sizeBytes: source.sizeBytes,
-    columns: columnCount(groups),
-    tail: () => footer.tailFor(groups),
-  })
+  using _sweep = { [Symbol.dispose]: () => sweepSoon(host.native) }
+  using copy = new ParquetCopy(path, shared, { ...layout, tail: () => footer.tailFor(groups) })
   const missing = chunks.filter(({ column }) => !copy.has(column))
   checkFreeSpace(bytesOf(missing), dirname(path), host)
   host.countRead(bytesOf(chunks) - bytesOf(missing))

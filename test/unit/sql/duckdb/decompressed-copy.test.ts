@@ -1,4 +1,4 @@
-import { mkdtempDisposableSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { parquetWriteBuffer } from 'hyparquet-writer'
@@ -27,6 +27,7 @@ async function written(name, options) {
 function stored(original, { isLocal = true, tasksBytes = 2 ** 30, diskReserveBytes = 0 } = {}) {
   const bytes = readFileSync(original)
   const copiesDirectory = `${original}-copies`
+  mkdirSync(copiesDirectory, { recursive: true })
   const blocks = [100, bytes.length - 100].map((size, at) => ({
     blockId: `${basename(original)}-${at}`,
     bytes: size,

@@ -1,12 +1,14 @@
-import { mkdtempDisposableSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { claimCopy, ParquetCopy, sweepCopies } from '../../../../src/sql/duckdb/parquet/parquet-copy.ts'
+import { sweepCopies } from '../../../../src/sql/duckdb/parquet/copy-cache.ts'
+import { claimCopy, ParquetCopy } from '../../../../src/sql/duckdb/parquet/parquet-copy.ts'
 
 test('workers share the columns that are complete, until the copy is too old or exceeds the size limit', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
   const shared = join(folder.path, 'shared')
+  mkdirSync(shared)
   const layout = { sizeBytes: 8, columns: 2, tail: () => Buffer.from('tail') }
   const open = name => new ParquetCopy(join(folder.path, name), join(shared, 'copy'), layout)
   using first = open('first')
@@ -28,7 +30,7 @@ test('workers share the columns that are complete, until the copy is too old or 
 
 test('a worker waits while another fills the shared copy, unless that claim is stale', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
-  const shared = join(folder.path, 'shared', 'copy')
+  const shared = join(folder.path, 'copy')
   const { signal } = new AbortController()
   const first = await claimCopy(shared, signal)
   await expect(claimCopy(shared, AbortSignal.abort(new Error('it waits')))).rejects.toThrow('it waits')
