@@ -22,7 +22,7 @@ import type { DataType, TypedColumn } from '../../rows/types/data-type.ts'
 import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 import { FunctionSlots, type VectorFunction } from './function-slots.ts'
 import { loadLibrary, type Library } from './library.ts'
-import { boundValue } from './parameters.ts'
+import { boundValue, constantOf } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
 import { makeSandbox, temporaryPrefix } from './temporary-folders.ts'
@@ -174,12 +174,18 @@ export class Database implements AsyncDisposable {
   /** Sets the time zone, and binds the values of the parameters. */
   async applySettings({ timeZone, values }: QuerySettings): Promise<void> {
     await this.set('TimeZone', timeZone)
+    const script: string[] = []
     for (const [name, given] of decodeRows<[string, unknown]>(values)) {
+      // A variable that is not set is NULL.
+      if (given === null) continue
       const { value, type } = boundValue(this.library, name, given)
-      await this.#enqueue(() =>
-        this.#connection.run(`SET VARIABLE ${identifier(name)} = $1`, [value], [type]),
-      )
+      const start = `SET VARIABLE ${identifier(name)} =`
+      const constant = constantOf(this.library, value, type)
+      if (constant !== undefined) script.push(`${start} ${constant}`)
+      else await this.#enqueue(() => this.#connection.run(`${start} $1`, [value], [type]))
     }
+    // A call with a bound value costs three times as much as a statement of a script.
+    if (script.length > 0) await this.#enqueue(() => this.#connection.run(script.join(';')))
   }
 
   /** The sandbox directory. It is created on first use and removed on close. */

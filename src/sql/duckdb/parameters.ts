@@ -31,6 +31,7 @@ export type Vector = Exclude<NodeJS.TypedArray, Uint8Array>
 export type SqlParameter = SqlValue | Vector | readonly SqlParameter[]
 
 const DAY_MICROS = 86_400_000_000n
+const CONSTANT_LENGTH_MAX = 4_096
 const TIME_TYPES = {
   date: 'DATE',
   timestamp: 'TIMESTAMP',
@@ -72,6 +73,19 @@ export function boundValue(
     )
   }
   return { value: valueOf(duckdb, given, type), type }
+}
+
+/**
+ * SQL that gives exactly this bound value, with its type. Lists, bytes and long texts have none, since binding them is cheaper than
+ * parsing them. @internal
+ */
+export function constantOf(duckdb: Library, value: DuckDBValue, type: DuckDBType): string | undefined {
+  if (typeof value === 'string')
+    return value.length > CONSTANT_LENGTH_MAX || value.includes('\0') ? undefined : literal(value)
+  if (typeof value !== 'object') return `'${Object.is(value, -0) ? '-0' : value}'::${type.toString()}`
+  if (value instanceof duckdb.DuckDBDateValue) return `make_date(${value.days})`
+  if (value instanceof duckdb.DuckDBTimestampValue) return `make_timestamp(${value.micros})`
+  return value instanceof duckdb.DuckDBTimestampTZValue ? `make_timestamptz(${value.micros})` : undefined
 }
 
 /** The type that holds all of the values. */
