@@ -184,3 +184,8 @@ export function plainInputs(query: Query, { relations }: QueryCatalog): Input[] 
   }
   return [...inputs.values()]
 }
+
+/** The same inputs, after their relations have been pruned, divided or otherwise replaced. */
+export function currentInputs(inputs: readonly Input[], { relations }: QueryCatalog): Input[] {
+  return inputs.map(input => allOf(input, relations.get(input.name)!))
+}

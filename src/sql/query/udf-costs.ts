@@ -6,11 +6,10 @@ import { UBIGINT } from '../../rows/types/data-type.ts'
 import { TRY_PREFIX } from '../duckdb/sql-text.ts'
 import { expressionsIn, fromsIn, type Query } from '../parser/tree.ts'
 import { calledName } from '../parser/nodes.ts'
-import { plainInputs } from '../planner/needed-columns.ts'
 import { bytesOfAll, type PlannerContext } from '../planner/planner-context.ts'
 import { tablesOf } from '../planner/steps/loads.ts'
 import { StepRunner, type ActionContext } from '../planner/steps/step-runner.ts'
-import { wholeStep } from '../planner/steps/step.ts'
+import { wholeStep, type Input } from '../planner/steps/step.ts'
 import type { QueryFunctions } from '../udf/query-functions.ts'
 
 /** Recent trials that found nothing costly, so that a repeated query needs none. */
@@ -42,11 +41,10 @@ export class UdfCosts {
   }
 
   /** May run a trial of this part of the query. Once one part is costly, all count as costly. False in a dry run. */
-  async isCostly(query: Query, { binder, catalog, runner }: PlannerContext): Promise<boolean> {
+  async isCostly(query: Query, inputs: Input[], { binder, runner }: PlannerContext): Promise<boolean> {
     if (this.#isCostly || !this.#action.runsJobs) return this.#isCostly
     const { environment, settings } = this.#spec
     const { functions: udfs = [], values } = settings
-    const inputs = plainInputs(query, catalog)
     const sql = `SELECT max(hash(*COLUMNS(*))) FROM (${await binder.print(query)})`
     const magnitude = Math.round(Math.log2(bytesOfAll(inputs)))
     const traits = [

@@ -10,12 +10,14 @@ import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { calledIn } from '../../parser/tokens.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type InputSplit } from './relation.ts'
+import { assertInvariants } from './step-invariants.ts'
 import { descriptionOf, isPartitioned, plannedPeers, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
 
 /** The lineage that runs a step. */
 export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySettings): StepLineage {
+  assertInvariants(step)
   const parents: Lineage[] = []
   let fetchedBytes = 0
   const inputs = step.inputs.map((input): FragmentInput => {
