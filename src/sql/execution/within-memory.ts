@@ -82,7 +82,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
     try {
       await configure(task, attempt, isTight)
       if (isLong || isSplit) await keepVectorsSmall(database)
-      await task.profile.restart()
+      if (host.addProfile !== undefined) await task.profile.restart()
       if (isSplit ? canSlice(fragment) : isAtRisk)
         sql = await computeInSlices(database, fragment, inputs, { sliceBytes, isSplit })
       for await (const elements of task.outputOf(sql, buffersFor(fragment, attempt, inputs))) {
