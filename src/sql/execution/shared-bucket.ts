@@ -1,5 +1,5 @@
-import { appendFileSync, linkSync, mkdtempSync, readdirSync, renameSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, linkSync, mkdirSync, mkdtempSync, readdirSync, renameSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { hasCode } from '../../base/errors.ts'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { claimCopy } from '../duckdb/parquet/parquet-copy.ts'
@@ -30,6 +30,7 @@ export async function sharedBucket(shared: string, reader: BucketReader): Promis
 
 /** @returns undefined if another task has failed meanwhile. Trying in turn would add up the timeouts of all workers. */
 async function inTurn(shared: string, reader: BucketReader): Promise<BucketFile[] | undefined> {
+  orUndefined(() => mkdirSync(dirname(shared), { recursive: true }))
   const failures = countFailures(shared)
   using _claim = await claimCopy(shared, reader.signal)
   const linked = linkedFrom(shared, reader)
