@@ -14,6 +14,7 @@ export { Table } from './api/table.ts'
 export { plainPages, titleOf } from './api/text-table.ts'
 export { udf, type Udf, type UdfOptions } from './api/udf.ts'
 export type { ConnectionDefaults, StoredRow, StoredTables } from './frame/stored-tables.ts'
+export { QueryFiles } from './execution/query-files.ts'
 export { duckdbVersion } from './duckdb/library.ts'
 export {
   Expr,

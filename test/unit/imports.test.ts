@@ -241,7 +241,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
-      execution: 'fragment-source row-values run-fragment',
+      execution: 'fragment-source query-files row-values run-fragment',
     },
     { meanings: '*' },
     { sources: '*' },
@@ -318,7 +318,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { steps: '*' },
   ],
-  'src/sql/query': [{ saving: 'mixed-json-warnings saved-formats' }],
+  'src/sql/query': [{ saving: 'mixed-json-warnings saved-formats', short: '*' }],
   'src/sql/sources': [
     { delta: 'delta-source schema-adapter', json: 'json-keys json-table late-booleans line-batches' },
     {

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os'
 import { withDeadline } from '../../base/index.ts'
 import { isOnOtherHost } from '../peer-location.ts'
 import type { MeshOperations } from './mesh-control.ts'
@@ -29,9 +30,12 @@ export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>
     const counts = new Map(working.map(({ peerId, workers }) => [peerId, workers]))
     const taskBytes = Math.min(...working.map(({ workers, tasksBytes }) => tasksBytes / workers))
     const overNetwork = working.some(other => isOnOtherHost(working[0], other))
+    const isRemote = entries.some(peer =>
+      isOnOtherHost({ labels: { host: hostname() }, addresses: [] }, peer),
+    )
     const computeOnly = new Set(working.flatMap(({ peerId, temporary }) => (temporary ? [peerId] : [])))
     known = {
-      workers: Object.assign(counts, { taskBytes, overNetwork, computeOnly }),
+      workers: Object.assign(counts, { taskBytes, overNetwork, isRemote, computeOnly }),
       atMs: performance.now(),
     }
     return known.workers

@@ -36,7 +36,7 @@ import type { HistoryOptions } from './mesh-history.ts'
 import { meshWorkers } from './mesh-workers.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { withLeaderRetry } from './leader-retry.ts'
-import { SqlContext, type WorkersOf } from '../../sql/client.ts'
+import { QueryFiles, SqlContext, type WorkersOf } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 
 /** The options of {@link connect} that configure the client's jobs and callbacks. */
@@ -74,6 +74,8 @@ export interface InternalMeshOptions extends MeshOptions {
   isRestricted?: boolean
   /** A lookup that it shares with other clients. */
   workers?: WorkersOf
+  /** Those of a query process, which outlive this client. @default its own */
+  queryFiles?: QueryFiles
 }
 
 /**
@@ -121,11 +123,14 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     const files = new MeshFiles(fs, access, client.session, sessionFiles)
     if (options.isRestricted === true) files.restrict()
     const detached = new DetachedClient(access, fs, environment, files)
+    const queryFiles = options.queryFiles ?? new QueryFiles()
     super({
       runner: client,
       files,
       detacher: detached,
       workers,
+      queryFiles,
+      hasShortPath: true,
       onWarning,
       runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
@@ -148,6 +153,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       onProfile && (collected ??= collectProfiles(access, client.session, { onProfile, onWarning }))
     this.#onClose = async () => {
       closable.close()
+      if (options.queryFiles === undefined) queryFiles.close()
       await onClose?.()
     }
   }

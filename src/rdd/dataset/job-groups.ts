@@ -19,6 +19,7 @@ import type { Optimizer } from '../optimizer/optimizer.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import { VARIABLES_READ_ID } from '../shared/task-warnings.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
+import { attemptFor, attemptOrJob } from './attempts.ts'
 import { DropTracker } from './drop-tracker.ts'
 import { explainLostPart } from './stored-parts.ts'
 import { RepeatedReads } from './repeated-reads.ts'
@@ -37,6 +38,8 @@ export interface JobLimits {
   pool?: string | undefined
   /** How much of a query's result its tasks may write ahead of the consumer. See `fileBytes`. */
   unfetchedBytes?: number
+  /** Small queries are jobs too. */
+  hasNoAttempts?: boolean
 }
 
 type LabelledOptions = RunOptions & { labels: JobLabels }
@@ -240,7 +243,11 @@ export class JobGroups implements JobRunner {
         ...(write?.statement !== undefined && { statement: write.statement }),
         ...(callSite !== undefined && { callSite }),
       }
-      const partials = omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
+      const runJob = (): AsyncIterable<PartialResult> =>
+        omitsLineage(plan) ? this.#runOmitting(plan, job) : this.#runGranted(plan, job)
+      // The history knows a write by its jobs.
+      const attempt = write === undefined && !this.limits.hasNoAttempts ? attemptFor(plan, job) : undefined
+      const partials = attempt ? attemptOrJob(attempt, plan, job, this.#runner, runJob) : runJob()
       for await (const partial of ofOneVersion(partials)) {
         if (options.isHelper === true) this.#variables.helperUpdates(partial.updates)
         else updates.take(partial.partition, partial.updates)

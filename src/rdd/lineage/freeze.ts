@@ -287,10 +287,13 @@ class Freezer {
         return frozenNode({ op: 'cartesian', partitions }, parents, lineage)
       }
       case 'fragment': {
-        const { fragment, partitions, step } = lineage
-        if (step !== undefined) this.#options.labels?.query?.add(step)
+        const { fragment, partitions, step, attempt } = lineage
+        const query = this.#options.labels?.query
+        if (step !== undefined) query?.add(step)
         const parents = lineage.parents.map(parent => this.#nodeOf(parent))
-        return frozenNode({ op: 'fragment', fragment, partitions }, parents, lineage)
+        const node = frozenNode({ op: 'fragment', fragment, partitions }, parents, lineage)
+        if (attempt !== undefined) query?.attempts.set(node.fingerprint, attempt)
+        return node
       }
       case 'prune': {
         const kept = [...lineage.kept]

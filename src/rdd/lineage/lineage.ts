@@ -3,6 +3,7 @@ import type { Resources } from '../../base/resources.ts'
 import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import type { ClosureLinks, PackageDependency, TracedClosure } from '../../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
+import type { Attempt } from '../plan/attempt.ts'
 import type { Fragment, TableVersion } from '../plan/fragment.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
 import type {
@@ -192,6 +193,8 @@ export type Lineage = LineageBase &
         fragment: Fragment
         partitions: number
         step?: TracedStep
+        /** Set for a small query. */
+        attempt?: Attempt
       }
     /** Only these partitions, ascending: the others need not be computed. */
     | { op: 'prune'; parent: Lineage; kept: readonly number[] }

@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { SkipOptions } from '../../base/hidden-files.ts'
 import type { Revision } from '../../base/revision.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
+import type { AttemptOutcome } from './attempt.ts'
 import type { InputVersion } from './input-version.ts'
 import type { FileStore } from './file-store.ts'
 import type { FoundFile } from './inputs/file-layout.ts'
@@ -126,6 +127,10 @@ export interface JobRunner {
   run(plan: Plan, options: RunOptions): AsyncIterable<PartialResult>
   /** Whether it runs plans that omit lineage (omitted-lineage.ts). @default false */
   readonly acceptsOmittedLineage?: boolean
+  /** Whether all peers can list a query that runs without a job. @default true */
+  allowsAttempts?(options: AbortOptions): Promise<boolean>
+  /** Lists a query that the requester has run itself; best effort, does not wait. */
+  recordAttempt?(plan: Plan, options: RunOptions, outcome: AttemptOutcome): void
   /** The number of workers of all live peers. */
   workerCount?(options: AbortOptions): Promise<number>
   /**

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { QUERIES } from '../config.ts'
+import type { Attempt } from './attempt.ts'
 import type { Plan } from './plan.ts'
 import { shownPath } from './remote-access.ts'
 
@@ -124,6 +125,8 @@ export class QueryTrace {
   id: string | undefined
   /** The action's signal. Steps have their own, which also abort when the planner abandons them. */
   readonly signal: AbortSignal | undefined
+  /** For the steps that may run without a job, by the fingerprints of their nodes. */
+  readonly attempts = new Map<string, Attempt>()
   readonly #text: QueryText
   readonly #group: string | undefined
   readonly #frameTitle: string

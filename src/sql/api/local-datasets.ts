@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { DatasetOptions } from '../../rdd/dataset/context.ts'
+import { environmentOf, type DatasetOptions } from '../../rdd/dataset/context.ts'
 import { checkOnWarning } from '../../rdd/dataset/muted-warnings.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { LocalFiles } from '../../rdd/local/local-files.ts'
@@ -37,6 +37,7 @@ export class LocalDatasets extends SqlContext implements AsyncDisposable {
     for (const { name } of this.tables()) this.unregisterTable(name)
     this.runner.release()
     this.files.clear()
+    environmentOf(this).queryFiles.close()
   }
 
   /** Calls `close` at the end of an `await using` block. */

@@ -34,6 +34,7 @@ const TUNING = {
   parts: true,
   ranges: true,
   reuse: true,
+  shortPath: true,
 } satisfies OptionNames<NonNullable<QueryOptions['tuning']>>
 const QUERY = {
   timeZone: true,

@@ -10,6 +10,7 @@ import type { MirroredTable, PostgresMirrorOptions, PostgresSource } from '../co
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
+import { QueryFiles } from '../execution/query-files.ts'
 import type { UntypedRow } from '../frame/row-types.ts'
 import type {
   DefaultIntegers,
@@ -51,6 +52,10 @@ declare module '../../rdd/dataset/context.ts' {
     readonly connection: ConnectionState
     /** Runs the queries that a save needs, such as those for `replaceWhere` and auto compaction. @internal */
     readonly hostOf: HostOf
+    /** @internal */
+    readonly queryFiles: QueryFiles
+    /** @internal */
+    readonly hasShortPath: boolean
   }
 }
 
@@ -66,6 +71,10 @@ type AnyColumns = NonNullable<SqlOptions['columns']>
 export interface SqlContextOptions extends DatasetOptions {
   /** Returns the number of workers of each peer, by which queries are partitioned. @default one worker */
   workers?: WorkersOf
+  /** The input of the queries that run in this process. The caller closes it. @internal */
+  queryFiles?: QueryFiles
+  /** The default of `tuning.shortPath`. Without peers there is no job worth saving. @internal */
+  hasShortPath?: boolean
 }
 
 /** A batch of `tableChanges`. */
@@ -96,6 +105,8 @@ export class SqlContext extends DatasetContext {
       toFrame: (rdd, given) => toFrame(this.#tables.context, rdd, given),
       hostOf: (text, timeZone, action) =>
         queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
+      queryFiles: options.queryFiles ?? new QueryFiles(),
+      hasShortPath: options.hasShortPath ?? false,
       connection: {
         user: { isReader: false },
         fixedVersions: undefined,

@@ -22,7 +22,7 @@ export interface LocalQuery {
   memoryBytes: number
   /** Limits the bytes that are neither cached nor in the peer's own blocks. */
   fetchBytesMax: number
-  warn: (text: string) => void
+  warn: FragmentHost['warn']
   signal: AbortSignal
 }
 
@@ -40,16 +40,19 @@ export class QueryFiles {
     this.#peer = peer
   }
 
+  /** Whether the block is on this process's own peer. */
+  holds(blockId: string): boolean {
+    return (
+      this.#peer !== undefined && !isRemoteBlock(blockId) && existsSync(this.#peer.blocks.pathOf(blockId))
+    )
+  }
+
   /** The services for one query. Its reads throw `FetchLimitExceeded`, and the errors of the resolver. */
   host({ resolver, memoryBytes, fetchBytesMax, warn, signal }: LocalQuery): FragmentHost {
     const native: NativePorts = { ...withoutPeer('query', memoryBytes), ...(this.#peer ?? this.#ownCopies()) }
     let fetchedBytes = 0
     const charge = (file: StoredFile, start: number, end: number): void => {
-      const isHere = blocksWithin(file, { start, end }).every(
-        ({ blockId }) =>
-          native.blocks && !isRemoteBlock(blockId) && existsSync(native.blocks.pathOf(blockId)),
-      )
-      if (isHere) return
+      if (blocksWithin(file, { start, end }).every(({ blockId }) => this.holds(blockId))) return
       fetchedBytes += end - start
       if (fetchedBytes > fetchBytesMax) throw new FetchLimitExceeded(`over ${fetchBytesMax} bytes to fetch`)
     }
@@ -75,7 +78,7 @@ export class QueryFiles {
       awaitMemory: async bytes => bytes <= memoryBytes,
       economize() {},
       free() {},
-      warn: (_topic, text) => warn(text),
+      warn,
       countRead() {},
     }
   }

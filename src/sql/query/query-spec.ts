@@ -1,5 +1,6 @@
 import type { FreezeEnvironment } from '../../rdd/lineage/freeze.ts'
 import type { QuerySettings } from '../../rdd/plan/fragment.ts'
+import type { QueryFiles } from '../execution/query-files.ts'
 import type { Workers } from '../planner/steps/locality.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlTuning } from '../planner/steps/tuning.ts'
@@ -33,6 +34,8 @@ export interface QuerySpec {
   runZone: string | undefined
   environment: FreezeEnvironment & {
     connection: ConnectionState
+    queryFiles: QueryFiles
+    hasShortPath: boolean
     onWarning: (text: string) => void
     integers?: 'bigint' | 'number' | undefined
   }

@@ -24,6 +24,9 @@ import type { QuerySpec } from './query-spec.ts'
 import { withNestedZones } from '../duckdb/instants.ts'
 import { resultOf } from '../planner/subqueries/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saving/saved-formats.ts'
+import { attemptOf } from './short/attempt.ts'
+import type { StoredInput } from './short/fetch-price.ts'
+import { smallInputsOf } from './short/small-step.ts'
 import type { TableSource } from '../sources/table-source.ts'
 import {
   checkColumns,
@@ -65,7 +68,10 @@ import { plainSettings, storeResult, type ComputedResult, type ComputedSource } 
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
-type Planned = Awaited<ReturnType<BoundQuery['plan']>>
+type Planned = Awaited<ReturnType<BoundQuery['plan']>> & {
+  /** Set if this process may try to run the last step itself. */
+  smallInputs?: StoredInput[] | undefined
+}
 export interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers' | 'store'>, Binding {
   /** The udfs with their captured values. A script captures once, so its functions lack `haveChanged`. */
   functions?: Pick<QueryFunctions, 'captured'> & Partial<QueryFunctions>
@@ -313,10 +319,11 @@ export class SqlQuery implements ComputedSource {
   /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
   async rows(action: ActionContext, rowsMax?: number): Promise<Lineage> {
     if (this.#storedRows !== undefined) return this.#storedRows
-    const { last, scan } =
+    const planned =
       rowsMax === undefined
         ? await this.#plan(action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
+    const { last, scan } = planned
     const options = rowOptionsOf(this.options)
     const { settings } = this.#spec
     const step = options.asText === true ? last : withNumbers(last)
@@ -324,18 +331,25 @@ export class SqlQuery implements ComputedSource {
     lineage.step.gives = 'rows'
     const plain = scan && step.sql === last.sql && plainScanOf(scan, last, options, settings)
     if (plain) lineage.marks.scan = plain
-    return lineage
+    return this.#withAttempt(lineage, planned)
   }
 
   /** A lineage with each partition's row count, as `{ rows }`. */
   async counts(action: ActionContext): Promise<Lineage> {
-    const { last } = await this.#plan(action)
+    const planned = await this.#plan(action)
+    const { last } = planned
     const counting = {
       ...last,
       sql: `SELECT count(*) FROM (${last.sql})`,
       columns: [{ name: 'rows', type: BIGINT }],
     }
-    return fragmentOf(counting, { kind: 'rows', options: { integers: 'number' } }, this.#spec.settings)
+    const output = { kind: 'rows', options: { integers: 'number' } } as const
+    return this.#withAttempt(fragmentOf(counting, output, this.#spec.settings), planned)
+  }
+
+  #withAttempt(lineage: StepLineage, { smallInputs }: Planned): StepLineage {
+    if (smallInputs !== undefined) lineage.attempt = attemptOf(lineage.fragment, smallInputs, this.#spec)
+    return lineage
   }
 
   /** A lineage with the bytes of one file per partition. @param isSingle The partitions concatenate to one file. */
@@ -351,13 +365,16 @@ export class SqlQuery implements ComputedSource {
         'this table is not deterministic, and would run again to be saved, with other rows than it keeps: ' +
           'cast its fixed arrays to lists, and its UNION values and other types that Parquet lacks to text',
       )
-    const { last, scan } = await this.#plan(action)
+    const planned = await this.#plan(action)
+    const { last, scan } = planned
     if (saved.format === 'delta' && saved.keepsValues && scan && readsTableGroups(scan, last, saved.columns))
       return this.#written(last, saved, { mayCopyGroups: true })
     if (saved.format === 'json')
       for (const text of mixedJsonWarnings(last.columns, this.#origins))
         this.#spec.environment.onWarning(text)
-    if (!isSingle || last.parts === 1 || saved.format === 'json') return this.#written(last, saved)
+    if (!isSingle) return this.#written(last, saved)
+    if (last.parts === 1 || saved.format === 'json')
+      return this.#withAttempt(this.#written(last, saved), planned)
     if (saved.format !== 'csv')
       return this.#written(reading((await this.#exchanged(action)).relation, 'one file'), saved)
     const rows = this.#written(last, { ...saved, header: false })
@@ -460,7 +477,11 @@ export class SqlQuery implements ComputedSource {
       checkColumns(query.columns, this.options)
       this.#columns = query.columns
       this.#origins = query.origins
-      return use(query)
+      const plan = async (rowsMax?: number): Promise<Planned> => {
+        const planned = await query.plan(rowsMax)
+        return { ...planned, smallInputs: smallInputsOf(planned, query.tree, this.#spec) }
+      }
+      return use({ ...query, plan })
     })
   }
 }

@@ -8,6 +8,8 @@ export interface Workers extends ReadonlyMap<string, number> {
   readonly taskBytes?: number
   /** The peers span several machines, so a fetched byte has a price. */
   readonly overNetwork?: boolean
+  /** Some peer is on another machine than this process. */
+  readonly isRemote?: boolean
   /** The peers that store nothing. They were added to run tasks, so they may read any split from its holders. */
   readonly computeOnly?: ReadonlySet<string>
 }

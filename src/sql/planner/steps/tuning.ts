@@ -27,6 +27,8 @@ export interface SqlTuning {
   joinBudget: number
   /** Reuses the output of a step that this connection recently ran over the same files. @default true */
   reuse: boolean
+  /** A small query first runs in the process that plans it, without a job. @default true on a mesh, false for `createLocal` */
+  shortPath?: boolean
 }
 
 /** The defaults of the planner's thresholds. */
