@@ -50,6 +50,7 @@ import { frameTypes } from './sql/frame-types.ts'
 import { frames } from './sql/frames.ts'
 import { functions } from './sql/functions.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
+import { taskCost, type TaskCostOptions } from './sql/task-cost.ts'
 import { rowChange, tableMaintenance } from './sql/table-changes.ts'
 import { STREAM_PARTS, streams, type StreamsOptions } from './streams/streams.ts'
 import { survival } from './failures/survival.ts'
@@ -85,6 +86,7 @@ type BenchOptions = HeavyOptions &
   StartsOptions &
   StreamsOptions &
   TablesOptions &
+  TaskCostOptions &
   TpcdsOptions
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
@@ -140,6 +142,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'tables-release': tablesAgainstRelease,
   'tables-first-run': tablesFirstRun,
   'tables-survival': tablesSurvival,
+  'task-cost': taskCost,
   thumbnails,
   tpcds,
   'tpcds-release': tpcdsAgainstRelease,
@@ -151,6 +154,7 @@ const OWN_DEFAULTS: Record<string, Partial<BenchOptions>> = {
   machines: { scales: [4], tpcdsScale: 4 },
   network: { scales: [1] },
   'plan-rows': { scales: [4] },
+  'task-cost': { sizes: [8] },
 }
 
 function size(name: string, text: string, what: string): Option {
@@ -224,7 +228,7 @@ const program = new Command('npm run bench --')
   .option('--peer-memory <size>', 'of each peer of the everyday-* jobs in records, and in tables')
   .option(
     '--baseline-commit <commit>',
-    'what machines, network, plan-rows, regressions, starts, tables-release and tpcds-release compare with (default: the previous release)',
+    'what machines, network, plan-rows, regressions, starts, tables-release, task-cost and tpcds-release compare with (default: the previous release)',
   )
   .option(
     '--match <regex>',
@@ -245,7 +249,12 @@ const program = new Command('npm run bench --')
     file => resolve(file),
   )
   .option('--no-restart', 'keeps the engines of records running from job to job')
-  .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
+  .option(
+    '--sizes <list>',
+    'numbers of peers in scale; in task-cost 8 by default',
+    listOf(wholeNumber('--sizes', 1, 256)),
+    [8, 32, 64],
+  )
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
   .addOption(names('--only', 'parts of streams', STREAM_PARTS))
   .option('--files <count>', 'processed files in streams', wholeNumber('--files', 1, 1e6), 100_000)
@@ -302,7 +311,10 @@ const program = new Command('npm run bench --')
     ).choices(KEPT_ACTIONS),
   )
   .option('--no-faults', 'kills no peers in scale')
-  .option('--no-baseline', 'leaves the previous release out of functions, machines, scale and main-thread')
+  .option(
+    '--no-baseline',
+    'leaves the previous release out of functions, machines, scale, task-cost and main-thread',
+  )
   .addOption(
     names('--engines', 'that peers and records compare with; peers always runs node', [
       'node',

@@ -34,6 +34,11 @@ const STEPS = {
   execute: async (sql: string) => void (await mesh.execute(sql)),
   saveAsParquet: async (table: string, path: string) => void (await mesh.table(table).saveAsParquet(path)),
   collect: (sql: string) => mesh.sql(sql).collect(),
+  collectTuned: async (sql: string, tuning: object) => void (await mesh.sql(sql, { tuning }).collect()),
+  async countTasks(sql: string, tuning: object) {
+    const steps = await mesh.sql(sql, { tuning }).steps({ analyze: true })
+    return steps.reduce((sum, { parts }) => sum + parts, 0)
+  },
   /** The rows as text, computed without anything that an earlier query has left. */
   answer: (sql: string) => answerOf(mesh.sql(sql, { ...NO_REUSE, asText: true })),
   recordJob: (order: ShoalOrder) => SHOAL_JOBS[order.job](mesh, order),
