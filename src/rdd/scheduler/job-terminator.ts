@@ -49,7 +49,13 @@ export class JobTerminator {
   /** The requester needs no more results, even if this leader has not seen all of them accepted. */
   close(jobId: string): void {
     const job = this.#state.jobs.get(jobId)
-    if (job !== undefined && !job.finished) this.#finish(job)
+    if (job !== undefined && !job.finished) {
+      // The requester has their results, so their reports are on the way. One that only repeats an attempt of an
+      // earlier term is stopped when its executor forgets the job.
+      for (const { peer, id } of job.endSoleResultAttempts())
+        this.#state.executors.release(peer, { jobId, id })
+      this.#finish(job)
+    }
     this.#addTombstone(jobId, undefined)
     this.#forget(jobId)
   }

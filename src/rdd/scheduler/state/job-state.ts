@@ -179,6 +179,13 @@ export class JobState {
     return Array.from(task.attempts.keys(), key => this.end(task, key)!)
   }
 
+  /** Ends the attempts of result tasks that have only one. */
+  endSoleResultAttempts(): Attempt[] {
+    return [...this.#result.tasks.values()].flatMap(task =>
+      task.attempts.size === 1 ? this.endAll(task) : [],
+    )
+  }
+
   /** For successful attempts only. */
   recordDuration({ id, peer, startedMs }: Attempt, nowMs: number): void {
     this.#stages[id.stage]!.recordDuration(peer, nowMs - startedMs)

@@ -459,11 +459,11 @@ describe('the end of a job', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('closing a job finishes it, even if the leader has not seen all results accepted', () => {
+  test('closing a job finishes it, and cancels no task whose result the leader has merely not seen accepted', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [2] }))
     const effects = scene.step({ type: 'job-closed', jobId: 's/1' })
-    expect(typesOf(effects)).toEqual(['job-done', 'cancel-tasks', 'cancel-tasks', 'forget-job'])
+    expect(typesOf(effects)).toEqual(['job-done', 'forget-job'])
     scene.scheduler.assertEmpty()
   })
 
