@@ -1,4 +1,3 @@
-import { appendFileSync } from 'node:fs'
 import { inParallel } from '../../base/parallel.ts'
 import { ofPart, type InputSource } from '../../rdd/plan/fragment.ts'
 import { sharedBuckets } from '../../rdd/plan/inputs/shared-buckets.ts'
@@ -7,6 +6,7 @@ import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { MEASURED_BYTES_MIN } from '../duckdb/long-rows.ts'
 import { ParquetFooter } from '../../rdd/io/formats/parquet/footer/parquet-footer.ts'
 import { sizeOfGroups } from '../sources/files/staged-size.ts'
+import { BucketFiles } from './bucket-files.ts'
 import { sharedBucket, type BucketFile } from './shared-bucket.ts'
 import type { InputFile } from './staged-input.ts'
 
@@ -23,18 +23,12 @@ export async function fetchExchange(
   const maps = source.maps && ofPart(source.maps, host.partition)
   const newPath = (): string => database.newPath()
   const fetchBucket = async (bucket: number): Promise<BucketFile[]> => {
-    const files: BucketFile[] = []
-    let isOpen = false
+    const files = new BucketFiles(newPath)
     await host.readParent(source.parent, bucket, maps, piece => {
       signal.throwIfAborted()
-      if (!isOpen && piece.length > 0) files.push({ path: newPath(), bytes: 0 })
-      isOpen = piece.length > 0
-      if (!isOpen) return
-      const file = files.at(-1)!
-      appendFileSync(file.path, piece)
-      file.bytes += piece.length
+      files.add(piece)
     })
-    return files
+    return files.end()
   }
   const shared = sharedBuckets(source, host.partitions)
   const buckets: BucketFile[][] = []

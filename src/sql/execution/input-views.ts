@@ -26,14 +26,14 @@ import { refuseBooleans } from '../sources/json/late-booleans.ts'
 import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
 import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
-import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
+import { folded, noRows, reader } from '../duckdb/sql-text.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { syntaxOf } from '../duckdb/reader-syntax.ts'
 import { countedUnion, unionOf, type Branch } from './counted-rows.ts'
 import { fetchExchange } from './exchange-input.ts'
 import { RangeStager } from './range-stager.ts'
-import type { HashSlice, InputFile, StagedInput } from './staged-input.ts'
+import { viewOf, type HashSlice, type InputFile, type StagedInput } from './staged-input.ts'
 
 /** For a larger file, a reader of its own costs less than finding the file of each row to number it. */
 const OWN_READER_BYTES = 2 ** 20
@@ -85,9 +85,7 @@ export class InputViews {
    */
   async create(inBatches: boolean): Promise<StagedInput[]> {
     const inputs = await this.stage(inBatches)
-    const views = inputs.map(
-      input => `CREATE OR REPLACE TEMP VIEW ${identifier(input.name)} AS ${input.sqlOf(input.files)}`,
-    )
+    const views = inputs.map(input => viewOf(input.name, input.sqlOf(input.files)))
     if (views.length > 0) await this.#database.run(views.join(';'))
     return inputs
   }

@@ -1,4 +1,5 @@
 import { LONG_ROW_BYTES, MEASURED_BYTES_MIN } from '../duckdb/long-rows.ts'
+import { identifier } from '../duckdb/sql-text.ts'
 import type { StagedSize } from '../sources/files/staged-size.ts'
 
 /** A local file with some rows of a task's input. */
@@ -20,6 +21,11 @@ export interface StagedInput {
   files: InputFile[]
   /** The query that reads these of its files. */
   sqlOf(files: readonly InputFile[], slice?: HashSlice): string
+}
+
+/** The statement that creates an input's view. Binding it at once would read all its footers one more time. */
+export function viewOf(name: string, sql: string): string {
+  return `CREATE OR REPLACE TEMP VIEW ${identifier(name)} WITH (defer_binding) AS ${sql}`
 }
 
 export function decodedBytesOfFiles(files: readonly InputFile[]): number {

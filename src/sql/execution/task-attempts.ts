@@ -1,5 +1,5 @@
 import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
-import { largestGrantBytes, loanBytes } from '../../rdd/task/borrowed-memory.ts'
+import { guaranteedBytes, largestGrantBytes, loanBytes } from '../../rdd/task/borrowed-memory.ts'
 import { shareBytes, type FragmentHost } from '../duckdb/fragment-host.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 
@@ -12,6 +12,8 @@ const THREAD_BYTES = 256 * MIB
 const TRIAL_BYTES = 24 * MIB
 /** The granularity of memory grants. */
 const GRANT_BYTES = 16 * MIB
+/** A step is light if all its input takes at most this fraction of one worker's guaranteed memory. */
+const LIGHT_FRACTION = 1 / 4
 
 export interface Attempt {
   /**
@@ -38,10 +40,12 @@ export async function* attemptsOf(
       yield { way: 'trial', bytes: TRIAL_BYTES, threads: 1 }
     await host.awaitMemory(minimumBytes)
   }
-  const wantedBytes = isAlone ? Infinity : native.tasksBytes / native.workers
-  const bytes = granted(host, wantedBytes, mustWait ? minimumBytes : 0)
   // Single-threaded output is deterministic. If an exchange changes, as after slicing, its readers must restart.
   const threadsMax = isAlone && fragment.output.kind !== 'exchange' ? native.workers : 1
+  const fullBytes = isAlone ? Infinity : native.tasksBytes / native.workers
+  // Asking the peer for more costs a round trip, which a light task would not repay.
+  const wantedBytes = threadsMax === 1 && isLight(fragment, host) ? guaranteedBytes(native) : fullBytes
+  const bytes = granted(host, wantedBytes, mustWait ? minimumBytes : 0)
   yield { way: 'plain', bytes, threads: Math.max(1, Math.min(threadsMax, Math.floor(bytes / THREAD_BYTES))) }
 
   await host.awaitMemory(minimumBytes)
@@ -67,6 +71,12 @@ export function isStreamed(fragment: TypedFragment): boolean {
     (output.kind === 'rows' || (output.kind === 'exchange' && output.cut.by === 'nothing')) &&
     readsOnlyFiles(fragment)
   )
+}
+
+/** Without any input, a query generates its rows, and their size is unknown. */
+function isLight({ weightBytes = 0 }: TypedFragment, { native }: FragmentHost): boolean {
+  const bytes = guaranteedBytes(native)
+  return bytes >= THREAD_BYTES && weightBytes > 0 && weightBytes <= LIGHT_FRACTION * bytes
 }
 
 function readsOnlyFiles({ inputs }: TypedFragment): boolean {

@@ -1,9 +1,9 @@
 import { SLICES_MAX } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
-import { identifier, noRows } from '../duckdb/sql-text.ts'
+import { noRows } from '../duckdb/sql-text.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import { isOutOfMemory } from './memory-errors.ts'
-import { decodedBytesOfFiles, hasLongRows, type InputFile, type StagedInput } from './staged-input.ts'
+import { decodedBytesOfFiles, hasLongRows, viewOf, type InputFile, type StagedInput } from './staged-input.ts'
 
 /**
  * Runs a task slice by slice, and splits slices that do not fit. A scan is split between its files, which keeps the
@@ -51,10 +51,7 @@ export async function computeInSlices(
   while (pending.length > 0) {
     const slice = pending.shift()!
     const table = `__result${results.length}`
-    for (const input of sliced)
-      await database.run(
-        `CREATE OR REPLACE TEMP VIEW ${identifier(input.name)} AS ${rowsOfSlice(input, slice, fragment)}`,
-      )
+    for (const input of sliced) await database.run(viewOf(input.name, rowsOfSlice(input, slice, fragment)))
     await database.run(`CREATE OR REPLACE TEMP TABLE ${table} AS ${noRows(columns)}`)
     try {
       await database.run(`INSERT INTO ${table} FROM (${sql})`)

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   PIECE_BYTES,
@@ -216,10 +216,11 @@ async function writePartitioned(
     [...options, 'partition_by (__bucket)'],
     groupBytes,
   )
+  const folders = new Set(rows > 0 ? readdirSync(path) : [])
   const files = Array.from({ length: buckets }, (_, bucket) => {
-    const folder = join(path, `__bucket=${bucket}`)
-    const names = existsSync(folder) ? readdirSync(folder).sort() : []
-    return names.map(name => ({ bucket, path: join(folder, name) }))
+    const folder = `__bucket=${bucket}`
+    const names = folders.has(folder) ? readdirSync(join(path, folder)).sort() : []
+    return names.map(name => ({ bucket, path: join(path, folder, name) }))
   }).flat()
   return { rows, files }
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { closeSync, createReadStream, openSync } from 'node:fs'
+import { closeSync, createReadStream, existsSync, openSync } from 'node:fs'
 import { mkdir, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freeBytesOf, orUndefined, ShoalError } from '../../../base/index.ts'
@@ -64,7 +64,9 @@ export class CacheFiles {
 
   /** Removes the files that the tasks of a job have shared. */
   removeOfJob(jobId: string): void {
-    this.remove(jobDirectoryOf(this.directory, jobId))
+    const path = jobDirectoryOf(this.directory, jobId)
+    // Most jobs have none, and a removal takes several turns of the thread pool to find that out.
+    if (existsSync(path)) this.remove(path)
   }
 
   /** Removes the orphaned files of a dead worker. @param isKnown True for files that the cache owns. */

@@ -12,8 +12,12 @@ interface JoinedFile {
   footer: ParquetFooter
 }
 
-/** By the key of the group. A footer may retain the whole of its small file. */
-const known = new LRUCache<string, JoinedFile[]>({ maxSize: 256, sizeCalculation: files => files.length })
+/** By the key of the group. The size is counted in bytes of footers. */
+const known = new LRUCache<string, JoinedFile[]>({
+  max: 1_000,
+  maxSize: 4 * 2 ** 20,
+  sizeCalculation: files => files.reduce((sum, { footer }) => sum + footer.bytes.length, 0),
+})
 
 /**
  * Takes joined Parquet files from the cache of copies, or stages them and puts them there.

@@ -46,14 +46,17 @@ export function parquetJoiner(
       if (!footer.isCorrected) return { content, footer, common }
       return { content: Buffer.concat([content, footer.tailFor(footer.groups)]), footer, common }
     },
-    join(parts) {
-      let at = 0
-      const groups = parts.flatMap(({ content, footer }) => {
-        const start = at
-        at += content.length
-        return footer.groups.map(group => movedGroup(group, old => start + old))
-      })
-      return [...parts.map(({ content }) => content), parts[0]!.footer.tailFor(groups)]
-    },
+    join: joinParquet,
   }
+}
+
+/** @param parts Files with the same schema and metadata. */
+export function joinParquet(parts: readonly Pick<ParquetPart, 'content' | 'footer'>[]): Uint8Array[] {
+  let at = 0
+  const groups = parts.flatMap(({ content, footer }) => {
+    const start = at
+    at += content.length
+    return footer.groups.map(group => movedGroup(group, old => start + old))
+  })
+  return [...parts.map(({ content }) => content), parts[0]!.footer.tailFor(groups)]
 }

@@ -13,7 +13,7 @@ import {
   type Extent,
   type Statistics,
 } from './chunk-metadata.ts'
-import { fileTail, readFooter } from './file-tail.ts'
+import { fileTail, readFooter, TAIL_BYTES } from './file-tail.ts'
 import { legacyTypes } from './legacy-types.ts'
 import { schemaColumns, type SchemaElement } from './schema-tree.ts'
 
@@ -140,6 +140,12 @@ export class ParquetFooter {
     } finally {
       closeSync(descriptor)
     }
+  }
+
+  /** Parses the footer of a whole file that a task has written. */
+  static ofTrusted(file: Buffer): ParquetFooter {
+    const end = file.length - TAIL_BYTES
+    return new ParquetFooter(file.subarray(end - file.readUInt32LE(end), end))
   }
 
   /** Parses an edited copy of `bytes`. Row groups keep their extents, by which ranges refer to them. */
