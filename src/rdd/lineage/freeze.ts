@@ -107,6 +107,8 @@ class Freezer {
   readonly #functions: PlanFunctions
   readonly #copies: StoredCopies
   readonly #nodes = new Map<Lineage, FrozenNode>()
+  /** The query whose rows the action collects, if it does not also cache them. */
+  #collected: Lineage | undefined
 
   constructor(environment: FreezeEnvironment, options: FreezeOptions) {
     this.#environment = environment
@@ -117,6 +119,8 @@ class Freezer {
 
   /** Freezes a lineage with its ancestors. It captures all functions before it waits for anything. */
   async add(target: Lineage, action?: LineageAction): Promise<FrozenNode> {
+    const isQuery = target.op === 'deferred' && target.sql !== undefined
+    if (isQuery && action?.kind === 'collect' && target.marks.level === undefined) this.#collected = target
     const all = ancestry(target, lineage => {
       const { snapshot } = lineage.marks
       if (snapshot !== undefined) this.#nodes.set(lineage, snapshot.node)
@@ -313,7 +317,7 @@ class Freezer {
     const { marks, make } = lineage
     // The expansion is valid only while the parents' functions capture the same values.
     const fingerprints = lineage.parents.map(parent => dataFingerprint(this.#nodeOf(parent)))
-    const parents = [lineage.generation?.(), ...fingerprints].join()
+    const parents = [lineage.generation?.(), lineage === this.#collected, ...fingerprints].join()
     const known = (): Lineage | undefined =>
       marks.made?.parents === parents ? marks.made.lineage : undefined
     const probe = this.#probe(lineage)
@@ -327,6 +331,7 @@ class Freezer {
     const runsJobs = this.#options.sample !== false
     return {
       runsJobs,
+      isForCaller: lineage === this.#collected,
       options: this.#options,
       partitions: parent => nodeOf(parent).partitions,
       partitioner: parent => nodeOf(parent).partitioner,

@@ -104,6 +104,8 @@ type FoundSource = Pick<Marks, 'read' | 'table' | 'statistics'> & { files: Found
 export interface Probe {
   /** False when only explaining. `run` then returns no rows, and the expansion is a placeholder. */
   readonly runsJobs: boolean
+  /** The operator's rows go straight to the caller or into a write, so nothing depends on its partitions. */
+  readonly isForCaller?: boolean
   /** The action's options, for an operator that runs jobs over its own lineages. */
   readonly options: AbortOptions & {
     labels?: JobLabels

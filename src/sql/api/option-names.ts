@@ -33,6 +33,7 @@ const TUNING = {
   joinBudget: true,
   parts: true,
   ranges: true,
+  groupsByFilter: true,
   reuse: true,
   shortPath: true,
 } satisfies OptionNames<NonNullable<QueryOptions['tuning']>>

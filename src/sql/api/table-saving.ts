@@ -69,7 +69,8 @@ export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): 
       isCounted: false,
       origins: await query.ownOrigins(action),
       withText: texts => queryRows(later => query.withText(texts, later)),
-      lineageOf: files => deferred([], 'sql', probe => query.files(files, false, probe)),
+      lineageOf: files =>
+        deferred([], 'sql', probe => query.files(files, false, { ...probe, isForCaller: true })),
       [Symbol.dispose]() {},
     }
   }

@@ -158,7 +158,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    */
   async steps({ analyze = false, ...options }: ExplainOptions = {}): Promise<SqlStep[]> {
     const action = this.#planningContext(analyze, options)
-    return await (await this.#preparedQuery(action)).steps(action)
+    return await (await this.#preparedQuery(action)).steps({ ...action, isForCaller: true })
   }
 
   /**
@@ -171,7 +171,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async explain({ analyze = false, ...options }: ExplainOptions = {}): Promise<string> {
     const action = this.#planningContext(analyze, { name: 'explain', ...options })
     if (!analyze && action.options.labels) action.options.labels.isPreview = true
-    return await (await this.#preparedQuery(action)).explain(action)
+    return await (await this.#preparedQuery(action)).explain({ ...action, isForCaller: true })
   }
 
   /**
@@ -181,7 +181,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
    * await mesh.sql('select 7 as n').getNumPartitions() // → 1
    */
   override async getNumPartitions(options?: AbortOptions): Promise<number> {
-    return (await this.steps({ ...options, analyze: true })).at(-1)!.parts
+    const action = this.#planningContext(true, options ?? {})
+    return (await (await this.#preparedQuery(action)).steps(action)).at(-1)!.parts
   }
 
   /**
@@ -413,7 +414,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     beginQuery(action.options, this.#text)
     this.#renew()
     const query = await this.#query.get(action.options)
-    if (this.#isHeld) await query.pin(action)
+    if (this.#isHeld) await query.pin({ ...action, isForCaller: false })
     return query
   }
 
@@ -482,7 +483,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
         async probe => {
           if (isPreview && probe.options.labels) probe.options.labels.isPreview = true
           const action = storedColumns ? { ...probe, options: { ...probe.options, storedColumns } } : probe
-          return await make(await this.#preparedQuery(action), action)
+          return await make(await this.#preparedQuery(action), { ...action, isForCaller: true })
         },
         this.#text,
       ),

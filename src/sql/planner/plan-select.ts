@@ -5,6 +5,7 @@ import { resultsOf, windowsOf } from '../parser/functions.ts'
 import { tablesIn, type Select, type WindowCall } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { planAggregation } from './aggregates/aggregation.ts'
+import { planFilteredGroups } from './aggregates/filtered-groups.ts'
 import { planModifiers, resultModifiersOf, type ResultModifiers } from './result-modifiers.ts'
 import { ScanPlanner, titleOf } from './scan-planner.ts'
 import { QueryAnalysis } from './query-analysis.ts'
@@ -35,10 +36,10 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   const placer = new Placer(analysis, scanPlanner, planning)
   const singlePhase = async (placement: Placement, isScan = false): Promise<Step> =>
     planModifiers({ ...placement, sql: await binder.print(body), columns }, modifiers, planning, isScan)
-  const twoPhases = async (placement: Placement): Promise<Step> => {
+  const twoPhases = async (placement: Placement, isSampled = false): Promise<Step> => {
     // Placement may have removed pushed predicates from subqueries in the keys.
     const grouping = await Grouping.of(query, analysis.rows, planning)
-    const groups = await planAggregation({ query: body, columns, grouping, placement }, planning)
+    const groups = await planAggregation({ query: body, columns, grouping, placement, isSampled }, planning)
     return await planModifiers(groups, modifiers, planning)
   }
   const windows = windowsOf(query)
@@ -55,7 +56,13 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
     // An aggregate that needs all rows of its group would only bring a split key together again.
     if (placement.isTogether && keepsOrder) return await singlePhase(placement)
     const split = splitFrequentKeys(placement, analysis.rows.linear, planning)
-    if (!placement.isTogether) return await twoPhases(split ?? placement)
+    if (!placement.isTogether) {
+      const aggregation = { query: body, columns, grouping, placement }
+      const filtered = await planFilteredGroups(aggregation, { scope: analysis.rows, keepsOrder }, planning)
+      if (filtered?.by === 'keys') return await singlePhase(filtered.placement)
+      if (filtered?.by === 'values') return await planModifiers(filtered.step, modifiers, planning)
+      return await twoPhases(split ?? placement, filtered !== undefined)
+    }
     const merged = split && (await ifDistributable(() => twoPhases(split)))
     return merged ?? (await singlePhase(placement))
   }

@@ -92,7 +92,9 @@ export async function withBound<T>(
     const statement = await withPivotValues(written, binder, values =>
       textsOf('the values of a PIVOT', values, spec, action, before),
     )
-    return await use(await new QueryRun(spec, statement, binder, action).bind(before, part?.sources))
+    // The queries that this one reads may have other readers, so `action` does not say who reads the rows.
+    const steps = new QuerySteps(spec, statement.tree, binder, action, given.isForCaller === true)
+    return await use(await new QueryRun(spec, statement, binder, action, steps).bind(before, part?.sources))
   } catch (error) {
     throw withoutUrlSecrets(error instanceof DuckError ? sqlInvalid(error.reason) : error, spec.text)
   } finally {
@@ -130,12 +132,18 @@ class QueryRun {
   readonly #action: ActionContext
   readonly #steps: QuerySteps
 
-  constructor(spec: QuerySpec, statement: Statement, binder: Binder, action: ActionContext) {
+  constructor(
+    spec: QuerySpec,
+    statement: Statement,
+    binder: Binder,
+    action: ActionContext,
+    steps: QuerySteps,
+  ) {
     this.#spec = spec
     this.#statement = statement
     this.#binder = binder
     this.#action = action
-    this.#steps = new QuerySteps(spec, statement.tree, binder, action)
+    this.#steps = steps
   }
 
   /** @param before Steps that have run for it already. */

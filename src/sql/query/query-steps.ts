@@ -31,6 +31,7 @@ import type { DeclaredQuery } from './binding-passes.ts'
 import { storeResult } from './computed-source.ts'
 import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
+import { peersOfQuery } from './query-peers.ts'
 import type { QuerySpec } from './query-spec.ts'
 import { lookUpFiles } from './skipped-files.ts'
 import { UdfCosts } from './udf-costs.ts'
@@ -48,6 +49,8 @@ export interface Planned {
   scan?: ScanQuery
   /** `last` is the whole query, which reads less than `wholeBytes` and calls no udf that may be costly. */
   isSmall?: true
+  /** Set if it was planned for a part of the mesh, which suits only `isForCaller`. Another plan must read these clocks. */
+  onFewerPeers?: Pick<DeclaredQuery, 'clocks'>
 }
 
 /** Plans a bound query: finds the rows of its tables, chooses its workers, and runs its steps. */
@@ -57,6 +60,7 @@ export class QuerySteps {
   readonly #tree: Query | undefined
   readonly #binder: Binder
   readonly #action: ActionContext
+  readonly #isForCaller: boolean
   readonly #hooks: StepHooks = {
     inspect: step => this.#warnOf(step),
     outlineOf: step => outlineOf(step, this.#binder),
@@ -64,12 +68,20 @@ export class QuerySteps {
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks, and the warnings about columns, that have been reported. */
   readonly #warned = new Set<string>()
+  #isShort = false
 
-  constructor(spec: QuerySpec, tree: Query | undefined, binder: Binder, action: ActionContext) {
+  constructor(
+    spec: QuerySpec,
+    tree: Query | undefined,
+    binder: Binder,
+    action: ActionContext,
+    isForCaller: boolean,
+  ) {
     this.#spec = spec
     this.#tree = tree
     this.#binder = binder
     this.#action = action
+    this.#isForCaller = isForCaller
     this.runner = new StepRunner(spec.environment, spec.settings, action, this.#hooks)
   }
 
@@ -98,8 +110,14 @@ export class QuerySteps {
     if (workers.taskBytes !== undefined) runner.assumeTaskBytes(workers.taskBytes)
     const store = this.#store.bind(this)
     const planning = { binder, catalog, tuning, functions, workers, budgetBytes, runner, store, costs }
-    const last = await planQuery(tree, planning, currentInputs(inputs, catalog))
-    return { ...(await this.finished(last)), ...scanOf(tree, functions) }
+    const placed = currentInputs(inputs, catalog)
+    const peers = this.#isForCaller ? await peersOfQuery(tree, placed, planning) : workers
+    this.#isShort = peers !== workers
+    const last = await planQuery(tree, { ...planning, workers: peers }, placed)
+    const scan = scanOf(tree, functions)
+    if (!this.#isShort) return { ...(await this.finished(last)), ...scan }
+    const named = { ...last, rules: ['fewer-peers', ...(last.rules ?? [])] }
+    return { ...(await this.finished(named)), ...scan, onFewerPeers: { clocks: query.clocks } }
   }
 
   /** One task that runs a query's text over all rows and columns of its tables. */
@@ -159,7 +177,7 @@ export class QuerySteps {
   async #warnOf(step: Step): Promise<void> {
     const { tuning } = this.#spec
     const bottlenecks = bottlenecksOf(step, tuning)
-    if (bottlenecks.length === 0) return
+    if (bottlenecks.length === 0 || this.#isShort) return
     // No plan would be faster on one worker.
     if ((tuning.parts ?? countOf(await this.#spec.workers(this.#action))) <= 1) return
     for (const { key, warning } of bottlenecks) this.#warnOnce(warning, key)

@@ -464,8 +464,16 @@ export class SqlQuery implements ComputedSource {
 
   /** Concurrent actions all use the plan that finished first. */
   async #plan(action: ActionContext): Promise<Planned> {
-    const planned = this.#planned ?? (await this.#bound(action, query => query.plan()))
-    return action.runsJobs ? (this.#planned ??= planned) : planned
+    const planned = this.#plannedFor(action) ?? (await this.#bound(action, query => query.plan()))
+    return action.runsJobs ? (this.#planned = this.#plannedFor(action) ?? planned) : planned
+  }
+
+  /** A plan for fewer peers would leave RDD functions and other queries too few partitions. */
+  #plannedFor({ isForCaller }: ActionContext): Planned | undefined {
+    const { clocks } = this.#planned?.onFewerPeers ?? {}
+    if (clocks === undefined || isForCaller === true) return this.#planned
+    this.#spec = { ...this.#spec, clocks }
+    return undefined
   }
 
   protected bind<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {

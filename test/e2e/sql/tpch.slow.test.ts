@@ -47,4 +47,16 @@ describe('TPC-H on three peers', () => {
       await cluster().heal()
     }
   })
+
+  test("groups that a filter divides survive a peer's death", async () => {
+    const sql = 'select l_suppkey % 7, count(distinct l_partkey), sum(l_quantity) from lineitem group by 1'
+    const tuning = { ...WAYS['in place'], groupsByFilter: true, network: true, reuse: false }
+    const table = mesh.sql(sql, { tables, asText: true, tuning })
+    expect(await table.explain()).toContain('without a shuffle')
+    let death: Promise<void> | undefined
+    const kill = (): void => void (death = cluster().peers[1]!.kill())
+    const given = await killInStep(mesh, { step: 0, afterMs: 20, kill }, () => answerOf(table))
+    await death
+    expect(difference(given, await judge.answer(sql), { isOrdered: false })).toBeUndefined()
+  })
 })

@@ -74,6 +74,20 @@ export function distinctAggregates(dice: Dice): string {
   return `select ${[...keys, ...distinct, ...others].join(', ')} ${sql} group by all`
 }
 
+/** Groups by plain columns, among other keys, or DISTINCT aggregates of one column. */
+export function plainGroups(dice: Dice): string {
+  const { sql, over } = sourceOf(dice)
+  const keys = [...new Set(dice.several(0, 3, () => (dice.chance(0.7) ? over.column() : over.value()).sql))]
+  const value = over.column(dice.one('small', 'text')).sql
+  const distinct = dice.several(keys.length === 0 ? 1 : 0, 2, () => {
+    const filter = dice.maybe(0.3, () => ` filter (where ${over.condition()})`)
+    return `${dice.one('count', 'count', 'max')}(distinct ${value})${filter}`
+  })
+  const others = dice.several(distinct.length === 0 ? 1 : 0, 2, () => over.aggregate().sql)
+  const by = keys.length > 1 && dice.chance(0.2) ? `${keys[0]}, rollup (${keys.slice(1).join(', ')})` : 'all'
+  return `select ${[...keys, ...distinct, ...others].join(', ')} ${sql} group by ${by}`
+}
+
 const OF_PAIRS =
   'corr covar_pop covar_samp regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy'
 

@@ -18,6 +18,7 @@ const TUNINGS = {
   ...WAYS,
   'small tasks': { taskBytes: 200 },
   'by key, from all replicas': { ...WAYS['by key'], network: true, joinBudget: 0 },
+  'groups by a filter': { ...WAYS['in place'], groupsByFilter: true },
   'over a network': OVER_NETWORK,
   'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
 }

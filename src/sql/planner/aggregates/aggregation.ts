@@ -29,8 +29,10 @@ export interface AggregatedRows {
   prelude?: string | undefined
 }
 
-interface Aggregation extends GroupedQuery {
+export interface Aggregation extends GroupedQuery {
   placement: Placement
+  /** A sample has shown that partial aggregation pays. */
+  isSampled?: boolean
 }
 
 export interface BoundPhases extends AggregationPhases {
@@ -65,9 +67,9 @@ async function withoutPartialGroups(
   { mode, first, second, view }: BoundPhases,
   planning: PlannerContext,
 ): Promise<BoundPhases | undefined> {
-  const { grouping, placement } = aggregation
+  const { grouping, placement, isSampled } = aggregation
   const isHashedByKeys = grouping.sets.length === 1 && windowsOf(second).length === 0
-  if (mode === 'rows' || !isHashedByKeys) return undefined
+  if (mode === 'rows' || !isHashedByKeys || isSampled) return undefined
   const scan = scanToSample(placement, grouping.keys)
   if (scan === undefined || planning.binder.callsUdf(first)) return undefined
   const plain = await bindPhases(aggregation, placement.inputs, 'rows', planning)
@@ -78,7 +80,7 @@ async function withoutPartialGroups(
 }
 
 /** Checks that the final phase binds over the partial results alone, and returns the query's types. */
-async function bindPhases(
+export async function bindPhases(
   { query, columns, grouping }: GroupedQuery,
   inputs: readonly Input[],
   mode: PartialMode,

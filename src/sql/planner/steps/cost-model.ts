@@ -1,9 +1,16 @@
 import { countOf, peersHolding, type Workers } from './locality.ts'
-import { bytesOf, readFractionOf, type InputSplit, type ReadTable, type StoredTable } from './relation.ts'
+import {
+  bytesOf,
+  readFractionOf,
+  weightOfAll,
+  type InputSplit,
+  type ReadTable,
+  type StoredTable,
+} from './relation.ts'
 import { broadcastBytes, shuffleBytes } from './traffic.ts'
 import { PRICES, type SqlTuning } from './tuning.ts'
 
-/** Estimates the elapsed time of a join, in nanoseconds. Filters are assumed to drop nothing. */
+/** Estimates the elapsed time of joins, groups and scans, in nanoseconds. Filters are assumed to drop nothing. */
 
 /** Some rows, and the stored size of the columns that are read. */
 export interface Amount {
@@ -59,11 +66,10 @@ export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, t
       : 0
   // A peer's workers share its link.
   const fetchNs = (PRICES.fetchByte * movedBytes) / byPeer.size
-  // A step's fixed cost is why a query below `wholeBytes` is not distributed.
-  const stepNs = shuffled.length > 0 ? PRICES.scanByte * tuning.wholeBytes : 0
+  const stepsNs = shuffled.length > 0 ? stepNs(tuning) : 0
   const writers = Math.max(1, Math.min(parts, countOf(workers)))
   const shuffleNs = sum(shuffled.map(each => scanNs(each) + writeNs(each))) / writers
-  return { elapsedNs: stepNs + shuffleNs + fetchNs + Math.max(...busyNs), movedBytes }
+  return { elapsedNs: stepsNs + shuffleNs + fetchNs + Math.max(...busyNs), movedBytes }
 }
 
 /** The two ways to join tables to a larger one in `parts` tasks, if all are spread evenly. */
@@ -80,6 +86,32 @@ export function joinCosts(
   const movedBytes = sum(all.map(each => shuffleBytes(each, mesh.workers)))
   const byKey = { ...tasks, partitions: all.map(spread), shuffled: all.map(amountOf), movedBytes }
   return { broadcast: costOf(inPlace, others, mesh), shuffle: costOf(byKey, [], mesh) }
+}
+
+/**
+ * Compares two ways to group a table. In one, `parts` tasks shuffle their partial groups. In the other, each task scans
+ * all rows and groups its share of the keys, in `rounds` of `atOnce` tasks.
+ * @returns the fraction of the rows that must remain as partial groups for both to take the same time
+ */
+export function keptToBreakEven(
+  table: Amount,
+  { atOnce, rounds }: { atOnce: number; rounds: number },
+  parts: number,
+  { workers, tuning }: Mesh,
+): number {
+  const writers = Math.min(parts, countOf(workers))
+  const filterNs = rounds * scanNs(table) + buildNs(table) / atOnce
+  const partialNs = stepNs(tuning) + (scanNs(table) + buildNs(table)) / writers
+  // Partial groups are written to a table and then to buckets, which pass through two peers even on one machine.
+  const mergeNs = 2 * writeNs(table) + PRICES.fetchByte * table.bytes + scanNs(table) + buildNs(table)
+  return (filterNs - partialNs) / (mergeNs / writers)
+}
+
+/** The time of one worker for scanning the tables. @param passesRows It also writes the largest of them. */
+export function scansNs(tables: readonly ReadTable[], passesRows: boolean): number {
+  const amounts = tables.map(amountOf)
+  const readNs = Math.max(sum(amounts.map(scanNs)), PRICES.decodeByte * weightOfAll(tables))
+  return readNs + (passesRows ? Math.max(0, ...amounts.map(writeNs)) : 0)
 }
 
 export function amountOf({ relation, columns }: ReadTable): Amount {
@@ -108,6 +140,11 @@ export function evenly({ rows, bytes }: Amount, tasks: number): Amount[] {
 function joinNs(inputs: readonly Amount[]): number {
   const built = inputs.toSorted((a, b) => b.rows - a.rows).slice(1)
   return sum(inputs.map(scanNs)) + sum(built.map(buildNs))
+}
+
+/** A step's fixed cost is why a query below `wholeBytes` is not distributed. */
+function stepNs({ wholeBytes }: Mesh['tuning']): number {
+  return PRICES.scanByte * wholeBytes
 }
 
 function scanNs({ rows, bytes, ranges = 0 }: Amount): number {

@@ -27,7 +27,7 @@ import { plannedPeers, type ProfiledStep, type SqlStep, type Step } from './step
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'
 
 /** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
-export interface ActionContext extends Pick<Probe, 'runsJobs'> {
+export interface ActionContext extends Pick<Probe, 'runsJobs' | 'isForCaller'> {
   /** `mayUse` tells which columns the query that is being bound may read. @default all */
   options: Probe['options'] & {
     mayUse?: ((column: string) => boolean) | undefined

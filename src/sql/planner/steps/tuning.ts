@@ -2,7 +2,11 @@ const MIB = 2 ** 20
 
 /** The planner's thresholds. They never affect results. */
 export interface SqlTuning {
-  /** A query that reads less runs in one task, because distributing it would not pay. @default 16 MiB */
+  /**
+   * A query that reads less runs in one task, because distributing it would not pay. One that reads a few times as much
+   * may run on fewer peers.
+   * @default 16 MiB
+   */
   wholeBytes: number
   /**
    * The broadcast join threshold: a larger join side is shuffled where possible. With many tasks, it falls to as little
@@ -18,6 +22,11 @@ export interface SqlTuning {
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean
+  /**
+   * Each task of a GROUP BY scans the whole table and keeps its share of the keys, instead of a shuffle.
+   * @default if there are many groups, the tasks' peers hold all rows, and `parts` is not set
+   */
+  groupsByFilter?: boolean
   /** Plans count the time of bytes that move between peers. @default whether the peers are on several machines */
   network?: boolean
   /**
@@ -51,6 +60,8 @@ export const PRICES = {
   scanRow: 10,
   /** Scanning a byte. */
   scanByte: 5,
+  /** A scan takes at least this for each byte that its values have in memory, however well they compress. */
+  decodeByte: 1,
   /** Starting the reader of a range of keys that has its own filter. */
   scanRange: 600_000,
   /** Adding a row to a join's hash table. */
@@ -63,6 +74,10 @@ export const PRICES = {
   writeByte: 10,
   /** Fetching a byte from another machine, for its sender and its receiver. */
   fetchByte: 20,
+  /** Fetching it at 100 Mbit/s. A plan that fetches only to save tasks must pay even then. */
+  slowFetchByte: 80,
+  /** The tasks that a further peer adds to a query. */
+  peer: 50_000_000,
 } as const
 
 /** The cost of writing and reading a byte of an exchange, relative to scanning it in place. */

@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest'
 import { measurements } from '../../../support/sql/measurements.ts'
-import { distinctAggregates, groupingSets, statistics } from '../../../support/sql/random-groups.ts'
+import {
+  distinctAggregates,
+  groupingSets,
+  plainGroups,
+  statistics,
+} from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
+import { runs } from '../../../support/seeds.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 
 const { mesh, checked } = measurements()
@@ -63,3 +69,29 @@ test.for([
     await checkRule({ rule, select })
   },
 )
+
+const BY_FILTER = { ...IN_PLACE, groupsByFilter: true }
+const BY_VALUE = /by key \(3 tasks\): partial groups of m by n, without a shuffle/
+const UNFILTERED = /^1. \[.*] in place \(3 tasks\): partial groups of m/
+
+test.for([
+  [
+    /^1. \[.*] by key \(3 tasks\): m by site, kind, without a shuffle$/,
+    'select site, kind, median(n) from m group by all',
+  ],
+  [/m by site, without/, 'select site, kind, count(distinct n) from m group by site, rollup (kind)'],
+  [/m by day, without/, `select d, list(id) from (select day as d, id from m where n > 9) group by d`],
+  [BY_VALUE, 'select count(distinct n), avg(distinct n) filter (id > 9), stddev(id) from m'],
+  [BY_VALUE, 'select site % 3 as s, sum(distinct n) from m where s > 0 group by s having count(*) > 1'],
+  [UNFILTERED, 'select site, count(distinct n) from m group by rollup (site)'],
+  [UNFILTERED, 'select count(distinct n), count(distinct id) from m'],
+  [UNFILTERED, 'select count(distinct n), count(distinct n // 2) from m'],
+  [UNFILTERED, 'select site, rank() over (order by sum(n)) from m group by site'],
+] as const)('with a filter where it is valid, the plan matches %s: %s', async ([steps, sql]) => {
+  expect(await checked(sql, BY_FILTER)).toMatch(steps)
+})
+
+test('random groups that a filter divides match single-node DuckDB', { timeout: 120_000 }, async () => {
+  const tuning = { groupsByFilter: true, ranges: false }
+  await checkRule({ rule: 'without a shuffle', select: plainGroups, seeds: runs(10, 100), tuning })
+})

@@ -2,6 +2,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { PART_BYTES } from '../../../../src/sql/planner/steps/tuning.ts'
 import { nastyTables } from '../../../support/sql/nasty-tables.ts'
+import { runs } from '../../../support/seeds.ts'
+import { plainGroups } from '../../../support/sql/random-groups.ts'
+import { randomSelect } from '../../../support/sql/random-select.ts'
+import { checkRule } from '../../../support/sql/rule-check.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
@@ -48,3 +52,16 @@ test('a join that would exceed its network budget runs in fewer tasks', async ()
       .getNumPartitions()
   expect(await tasks(0)).toBeLessThan(await tasks(Infinity))
 })
+
+test.for([false, true])(
+  'random short queries on fewer peers match single-node DuckDB, with network: %s',
+  { timeout: 120_000 },
+  async network => {
+    await checkRule({
+      rule: 'fewer-peers',
+      select: dice => (dice.chance(0.5) ? randomSelect(dice.between(0, 1e6)) : plainGroups(dice)),
+      seeds: runs(15, 100),
+      tuning: { parts: undefined, wholeBytes: 600, taskBytes: 2_000, network },
+    })
+  },
+)

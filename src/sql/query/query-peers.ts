@@ -1,0 +1,59 @@
+import type { Functions } from '../parser/functions.ts'
+import { calledName } from '../parser/nodes.ts'
+import { expressionsIn, fromsIn, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
+import { partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
+import { QueryAnalysis } from '../planner/query-analysis.ts'
+import { peersOfShortQuery } from '../planner/steps/fewer-peers.ts'
+import type { Workers } from '../planner/steps/locality.ts'
+import type { Input } from '../planner/steps/step.ts'
+import { mayGenerate } from './short/generators.ts'
+
+/** Functions that take many times as long for a value as its scan. */
+const COSTLY_FUNCTION =
+  /regexp|json|^->|levenshtein|editdist|jaro|jaccard|split|^md5|^sha\d|strptime|strftime|normalize|strip_accents/
+
+/** The peers that run all steps of a query whose rows go to the caller or to a write. */
+export async function peersOfQuery(
+  query: Query,
+  inputs: readonly Input[],
+  planning: PlannerContext,
+): Promise<Workers> {
+  const { functions, workers, tuning } = planning
+  const hasWindow = expressionsIn(query).some(each => each.class === 'WINDOW')
+  const work = {
+    inputs,
+    parts: partsOfTables(inputs, planning),
+    passesRows: hasWindow || !isReduced(query, functions),
+  }
+  const fewer = peersOfShortQuery(work, workers, tuning)
+  return fewer !== workers && (await followsItsScans(query, planning)) ? fewer : workers
+}
+
+function isReduced(query: Query, functions: Functions): boolean {
+  if (query.modifiers.some(({ type }) => type === 'LIMIT_MODIFIER')) return true
+  if (query.type !== 'SELECT_NODE') return false
+  const { from_table: from } = query
+  return functions.isGrouped(query) || (from.type === 'SUBQUERY' && isReduced(from.subquery.node, functions))
+}
+
+/** Whether the query's time grows with the rows and bytes that it reads, and with nothing else. */
+async function followsItsScans(query: Query, planning: PlannerContext): Promise<boolean> {
+  const { binder, functions } = planning
+  const expressions = expressionsIn(query)
+  const isCostly = expressions.some(
+    each => each.class === 'LAMBDA' || functions.isUnnesting(each) || COSTLY_FUNCTION.test(calledName(each)),
+  )
+  if (isCostly || binder.callsUdf(query) || mayGenerate(query)) return false
+  if (queriesIn(query).some(each => each.type === 'SELECT_NODE' && each.group_sets.length > 1)) return false
+  // A join or a correlated subquery without an equality compares all pairs of rows.
+  const { occurrences, graph } = new QueryAnalysis(query, planning)
+  const keyed = new Set(occurrences.filter(each => graph.isKeyed(each)).map(({ table }) => table))
+  const joined = fromsIn(query).flatMap(from => (from.type === 'JOIN' ? [from.left, from.right] : []))
+  if (joined.some(side => tablesIn(side).length > 0 && !tablesIn(side).some(table => keyed.has(table))))
+    return false
+  for (const each of expressions) {
+    if (each.class !== 'SUBQUERY' || tablesIn(each.subquery).some(table => keyed.has(table))) continue
+    if (!(await binder.binds(each.subquery.node))) return false
+  }
+  return true
+}
