@@ -135,6 +135,20 @@ export const JOB_LEADER = {
   runTimeoutMs: 10_000,
 } as const
 
+/** The summaries of queries that ran without a job, on their way to the job history. */
+export const SMALL_QUERIES = {
+  /** How long a client batches them. */
+  lingerMs: 500,
+  /** Summaries that wait in a client, or in the leader. The oldest are dropped, as they would be from the history. */
+  waitingMax: 64,
+  /** Summaries in one log entry; more go into the next. */
+  entryMax: 16,
+  /** Characters of SQL in a summary. */
+  textChars: 1_000,
+  /** How long a batch waits for a leader; then it is dropped. */
+  sendTimeoutMs: 2_000,
+} as const
+
 /** Temporary files of a session: local files that datasets read, elements of streams, and stored results. */
 export const SESSION_FILES = {
   /** Each session has a directory below this one. */

@@ -47,6 +47,7 @@ export async function queryDetails(
   signal: AbortSignal,
 ): Promise<QueryDetails> {
   const entry = await listedQuery(mesh, id, signal)
+  if (entry.small !== undefined) return { ...entry, text: entry.small.text, steps: [] }
   const { jobId } = entry.jobs.at(-1)!
   const { events } = await mesh.jobHistory(jobId, { signal })
   const { text = entry.name, steps = [], frameSteps } = planOf(viewJob(jobId, events)) ?? {}
@@ -61,11 +62,15 @@ export async function queryDetails(
 
 /** The text of `shoal job` for a query. */
 export function describeQuery(query: QueryDetails, nowMs: number): string {
-  const { jobId, status, startedMs, endedMs = nowMs, reason, text, jobs, tasks = 0 } = query
+  const { jobId, status, startedMs, endedMs = nowMs, reason, text, jobs, tasks = 0, small } = query
   const took = `${status === 'running' ? 'for' : 'in'} ${humanMs(Math.max(0, endedMs - startedMs))}`
+  const work =
+    small && jobs.length === 0
+      ? `ran without a job, read ${humanBytes(small.readBytes)} and returned ${counted(small.rows, 'row')}`
+      : `${counted(jobs.length, 'job')}, ${counted(tasks, 'task')}`
   const head = [
     `query ${colors.bold(jobId)}  ${STATUS_COLORS[status](status)} ${took}`,
-    `  began ${humanTime(startedMs)}, ${counted(jobs.length, 'job')}, ${counted(tasks, 'task')}`,
+    `  began ${humanTime(startedMs)}, ${work}`,
     ...runLines(jobId),
     ...(reason === undefined ? [] : [indented(reason)]),
   ]
@@ -73,7 +78,8 @@ export function describeQuery(query: QueryDetails, nowMs: number): string {
   const profiles = query.steps.flatMap(({ profile }, at) =>
     profile ? [`step ${at + 1}`, ...profileLines(profile)].join('\n') : [],
   )
-  return [head.join('\n'), indented(source), stepTable(query, nowMs), ...profiles].join('\n\n')
+  const steps = jobs.length === 0 ? [] : [stepTable(query, nowMs)]
+  return [head.join('\n'), indented(source), ...steps, ...profiles].join('\n\n')
 }
 
 function stepTable({ steps, jobs }: QueryDetails, nowMs: number): string {

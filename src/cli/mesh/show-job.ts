@@ -99,7 +99,7 @@ export async function jobText(
 /** The id of the latest job, or of its run or query. @throws JOB_UNKNOWN if the job history is empty */
 export async function latestJob(mesh: MeshOperations, signal: AbortSignal, orParent = true): Promise<string> {
   const jobs = await mesh.jobs({ signal })
-  const last = jobs.findLast(({ jobId }) => orParent || !isRunId(jobId)) ?? jobs.at(-1)
+  const last = jobs.findLast(({ jobId }) => orParent || !(isRunId(jobId) || isQueryId(jobId))) ?? jobs.at(-1)
   const run = jobs.find(({ jobId }) => jobId === last?.startedBy?.runId)
   if (last !== undefined) return (orParent ? (run?.jobId ?? last.query?.id) : undefined) ?? last.jobId
   throw new ShoalError('JOB_UNKNOWN', { job: '' }, 'the job history is empty')
@@ -116,7 +116,7 @@ async function showEachJob(
   const shown = new Set<string>()
   for (;;) {
     const { jobs, status } = await (isRunId(id) ? listedRun : listedQuery)(mesh, id, signal)
-    for (const { jobId } of jobs.filter(job => !shown.has(job.jobId))) {
+    for (const { jobId } of jobs.filter(job => job.small === undefined && !shown.has(job.jobId))) {
       shown.add(jobId)
       if (options.follow) await followJob(mesh, jobId, options, settings, signal)
       else for await (const event of mesh.jobEvents(jobId, { signal })) printLine(event)

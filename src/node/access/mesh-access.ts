@@ -9,6 +9,8 @@ import type { Requester } from '../../rdd/index.ts'
 export interface MeshAccess {
   /** Set in a submitted program: the prefix of its ids (run-identity.ts). */
   writer?: string | undefined
+  /** The highest mesh version seen so far, if several clients share it. It only rises. */
+  knownVersion?: { number: number }
   /** The address for results: this requester, and the peer that relays for it. */
   requester(): Requester
   callLeader<Request, Head>(

@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { silentLogger } from '../../base/index.ts'
 import type { WorkersOf } from '../../sql/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
+import { queueToLeader } from '../jobs/small-queries/report-queries.ts'
+import type { SummaryQueue } from '../jobs/small-queries/summary-queue.ts'
 import { openAccess, type ClientOptions } from './client-access.ts'
 import { withLeaderRetry } from './leader-retry.ts'
 import { MeshControl } from './mesh-control.ts'
@@ -12,6 +14,7 @@ interface OpenConnection {
   target: Pick<ClientOptions, 'peers' | 'meshKey'>
   access: MeshAccess
   workers: WorkersOf
+  summaries: SummaryQueue
   close: () => Promise<void>
 }
 
@@ -24,10 +27,15 @@ export class KeptConnection {
 
   /** @throws UNREACHABLE, NOT_ADMITTED @internal */
   async attach(options: ClientOptions & InternalMeshOptions): Promise<Mesh> {
-    const { access, workers } = await this.#connect(options)
-    const mesh = new Mesh(access, silentLogger, { ...options, workers })
+    const { access, workers, summaries } = await this.#connect(options)
+    const mesh = new Mesh(access, silentLogger, { ...options, workers, summaries })
     mesh.start()
     return mesh
+  }
+
+  /** Sends the summaries of small queries now, which otherwise wait for a batch. It never rejects. */
+  async flush(): Promise<void> {
+    await this.#open?.summaries.flush()
   }
 
   /** Connects anew after a key rotation, and after a failover, in order to return to the given peers. */
@@ -36,14 +44,15 @@ export class KeptConnection {
     const before = this.#open
     if (before?.access.requester().epoch === 0 && isDeepStrictEqual(before.target, target)) return before
     this.#open = undefined
-    void before?.close()
+    void before?.summaries.flush().then(before.close)
     const { access, close } = await openAccess(options)
     let latest: (() => void) | undefined
     access.onReattached(() => latest?.())
     this.#open = {
       target,
-      access: { ...access, onReattached: listener => void (latest = listener) },
+      access: { ...access, knownVersion: { number: 1 }, onReattached: listener => void (latest = listener) },
       workers: meshWorkers(new MeshControl(withLeaderRetry(access), {})),
+      summaries: queueToLeader(withLeaderRetry(access), silentLogger),
       close,
     }
     return this.#open

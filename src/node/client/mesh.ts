@@ -19,6 +19,7 @@ import type { JobEventsOptions, JobHistory } from '../jobs/events/event-reader.t
 import { JobClient } from '../jobs/requester/job-client.ts'
 import { ProgramEnvironment } from '../jobs/requester/program-environment.ts'
 import type { RunOutput, RunOutputOptions } from '../jobs/runs/run-output.ts'
+import type { SummaryQueue } from '../jobs/small-queries/summary-queue.ts'
 import type { MeshHistory, Placement } from '../messages/history-messages.ts'
 import type { JobListing, LeaderWhy, PeerStatus } from '../messages/log-messages.ts'
 import type { DrainProgress, FailureImpact } from '../messages/placement-messages.ts'
@@ -74,6 +75,8 @@ export interface InternalMeshOptions extends MeshOptions {
   isRestricted?: boolean
   /** A lookup that it shares with other clients. */
   workers?: WorkersOf
+  /** Likewise, the queue in which its small queries wait to be listed. */
+  summaries?: SummaryQueue
   /** Those of a query process, which outlive this client. @default its own */
   queryFiles?: QueryFiles
 }
@@ -114,6 +117,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       environment,
       isOneMachine: oneMachine(control),
       isProfiled: onProfile !== undefined,
+      summaries: options.summaries,
     })
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
@@ -245,13 +249,17 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
 
   /**
    * Lists the running and recent jobs of all programs, and the runs of submitted programs, oldest first. Each step of a
-   * query is a job of its own. A short job may be listed only after its action has returned.
+   * query is a job of its own, and a small query that ran without one has the field `small`. A short job may be listed
+   * only after its action has returned.
    * @example
    * const { jobId } = await mesh.range(10).detached().count()
    * const jobs = await mesh.jobs()
    * jobs.some(job => job.jobId === jobId) // → true
    */
-  readonly jobs = async (options?: AbortOptions): Promise<JobListing[]> => this.#control.jobs(options)
+  readonly jobs = async (options?: AbortOptions): Promise<JobListing[]> => {
+    await this.#client.summaries.flush()
+    return await this.#control.jobs(options)
+  }
 
   /**
    * Cancels a job, query or run of any program. A query can also be cancelled between two of its steps.

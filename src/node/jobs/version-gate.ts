@@ -16,14 +16,15 @@ export function meshVersionFor(plan: Plan): number {
  * `JobSubmitter` and `DetachedClient` call it. The mesh version only rises, so it stops asking once that suffices.
  */
 export class VersionGate {
-  readonly #access: Pick<MeshAccess, 'callLeader'>
+  readonly #access: Pick<MeshAccess, 'callLeader' | 'knownVersion'>
   readonly #warned = new Set<string>()
-  #version = 1
+  readonly #version: { number: number }
   /** Jobs that start together share one request. */
   #asking: Promise<VersionStatus> | undefined
 
-  constructor(access: Pick<MeshAccess, 'callLeader'>) {
+  constructor(access: Pick<MeshAccess, 'callLeader' | 'knownVersion'>) {
     this.#access = access
+    this.#version = access.knownVersion ?? { number: 1 }
   }
 
   /** Leaves out of a plan the defaults that some peers lack. */
@@ -34,15 +35,15 @@ export class VersionGate {
 
   /** Whether all peers have passed a gate. */
   async isOpen({ since }: Gate, options: AbortOptions): Promise<boolean> {
-    return this.#version >= since || (await this.#ask(options)).version >= since
+    return this.#version.number >= since || (await this.#ask(options)).version >= since
   }
 
   /** Warns once of each thing that a plan's tasks may lack on the older peers, if there are any. */
   async warnOfOlderPeers({ modules }: Plan, options: AbortOptions): Promise<void> {
     for (const warning of modules?.upgradeWarnings ?? []) {
       if (this.#warned.has(warning)) continue
-      if (this.#version < PROGRAM_STATE.since) await this.#ask(options)
-      if (this.#version >= PROGRAM_STATE.since) return
+      if (this.#version.number < PROGRAM_STATE.since) await this.#ask(options)
+      if (this.#version.number >= PROGRAM_STATE.since) return
       if (!this.#warned.has(warning)) process.emitWarning(warning, 'ShoalWarning')
       this.#warned.add(warning)
     }
@@ -51,9 +52,9 @@ export class VersionGate {
   /** @throws TOO_OLD */
   async admit(needed: number, { signal }: AbortOptions): Promise<void> {
     const untilMs = performance.now() + VERSION_GATE.waitMs
-    while (this.#version < needed) {
+    while (this.#version.number < needed) {
       const status = await this.#ask({ signal })
-      if (this.#version >= needed) return
+      if (this.#version.number >= needed) return
       // A silent peer soon answers or is marked down, and either may let the version rise.
       const isUndecided = status.outdated.length === 0 && status.silent.length > 0
       if (!isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
@@ -68,10 +69,10 @@ export class VersionGate {
   async send<T>(needed: number, options: AbortOptions, request: () => Promise<T>): Promise<T> {
     // An older leader cannot know that a plan has a newer feature.
     if (needed > MESH_VERSION_MIN) await this.admit(needed, options)
-    if (this.#version >= needed) return await request()
+    if (this.#version.number >= needed) return await request()
     try {
       const reply = await request()
-      this.#version = Math.max(this.#version, needed)
+      this.#version.number = Math.max(this.#version.number, needed)
       return reply
     } catch (error) {
       if (!hasCode(error, 'TOO_OLD')) throw error
@@ -83,7 +84,7 @@ export class VersionGate {
   async #ask({ signal }: AbortOptions): Promise<VersionStatus> {
     this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
     const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
-    this.#version = Math.max(this.#version, status.version)
+    this.#version.number = Math.max(this.#version.number, status.version)
     return status
   }
 }

@@ -32,8 +32,18 @@ const UDF_NUMBERS: Gate = {
 /** A peer of 0.8.0 ignores the program's fields of a module's constant, and the copies of files with absolute paths. */
 export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => modules?.needsFields === true }
 
+/** A peer of 0.8.0 cannot list a query that has no job, so small queries are jobs until then. */
+export const QUERIES_WITHOUT_JOBS: Gate = { since: 8, entry: 'queries' }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
  */
-export const GATES: readonly Gate[] = [DUCKDB_2, CACHED_UPDATES, CSV_INFERENCE, UDF_NUMBERS, PROGRAM_STATE]
+export const GATES: readonly Gate[] = [
+  DUCKDB_2,
+  CACHED_UPDATES,
+  CSV_INFERENCE,
+  UDF_NUMBERS,
+  PROGRAM_STATE,
+  QUERIES_WITHOUT_JOBS,
+]

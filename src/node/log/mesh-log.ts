@@ -44,6 +44,7 @@ import { VERSION } from '../version.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
 import type { ReadersCommand } from '../messages/reader-messages.ts'
 import type { ReadersResult } from './readers.machine.ts'
+import type { SmallQueriesCommand } from '../messages/small-query-messages.ts'
 
 export interface MeshLogOptions {
   transport: PeerTransport
@@ -218,6 +219,10 @@ export class MeshLog implements AsyncDisposable {
 
   async proposeRuns(command: RunsCommand, options?: AbortOptions): Promise<RunsResult> {
     return (await this.#propose({ part: 'runs', command }, options)) as RunsResult
+  }
+
+  async proposeQueries(command: SmallQueriesCommand, options?: AbortOptions): Promise<unknown> {
+    return await this.#propose({ part: 'queries', command }, options)
   }
 
   async #propose(command: LogCommand, options: ProposeOptions = {}): Promise<unknown> {

@@ -8,6 +8,7 @@ import type { VersionCommand } from './mesh-version.machine.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 import { runsCommand } from './runs/runs-command.ts'
 import { readersCommand } from '../messages/reader-messages.ts'
+import { smallQueriesCommand } from '../messages/small-query-messages.ts'
 
 const versionCommand: z.ZodType<VersionCommand> = z.object({
   type: z.literal('raise-version'),
@@ -27,6 +28,7 @@ const logCommand: z.ZodType<LogCommand & z.infer<typeof proposal>> = z.discrimin
   proposal.extend({ part: z.literal('invitations'), command: invitationCommand }),
   proposal.extend({ part: z.literal('readers'), command: readersCommand }),
   proposal.extend({ part: z.literal('runs'), command: runsCommand }),
+  proposal.extend({ part: z.literal('queries'), command: smallQueriesCommand }),
 ])
 
 /** Asks the leader to commit a command, and returns the result of applying it. It is idempotent if the command is. */

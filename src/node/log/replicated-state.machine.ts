@@ -8,6 +8,8 @@ import type { RunsCommand } from './runs/runs-command.ts'
 import { Runs } from './runs/runs.machine.ts'
 import type { ReadersCommand } from '../messages/reader-messages.ts'
 import { Readers } from './readers.machine.ts'
+import type { SmallQueriesCommand } from '../messages/small-query-messages.ts'
+import { SmallQueries } from './small-queries.machine.ts'
 
 /** A log entry. `part` selects the state machine that applies the command. */
 export type LogCommand =
@@ -18,6 +20,7 @@ export type LogCommand =
   | { part: 'invitations'; command: InvitationCommand }
   | { part: 'readers'; command: ReadersCommand }
   | { part: 'runs'; command: RunsCommand }
+  | { part: 'queries'; command: SmallQueriesCommand }
 
 export type LogResult =
   | MemberResult
@@ -43,6 +46,7 @@ export class ReplicatedState {
   readonly invitations = new Invitations()
   readonly readers = new Readers()
   readonly runs: Runs = new Runs(this.version, path => this.namespace.exists(path))
+  readonly queries = new SmallQueries()
   #namespace: Namespace
 
   constructor(options: { slotCount?: number } = {}) {
@@ -93,6 +97,8 @@ export class ReplicatedState {
           return this.readers.apply(command.command)
         case 'runs':
           return this.runs.apply(command.command, context)
+        case 'queries':
+          return this.queries.apply(command.command, context)
       }
     } catch (error) {
       const { code, message } = toWire(error)
@@ -111,6 +117,7 @@ export class ReplicatedState {
     const invitations = this.invitations.snapshot()
     const readers = this.readers.snapshot()
     const runs = this.runs.snapshot()
+    const queries = this.queries.snapshot()
     const first = {
       version: SNAPSHOT_VERSION,
       members: this.members.snapshot(),
@@ -120,6 +127,7 @@ export class ReplicatedState {
       ...(invitations === undefined ? {} : { invitations }),
       ...(readers === undefined ? {} : { readers }),
       ...(runs === undefined ? {} : { runs }),
+      ...(queries === undefined ? {} : { queries }),
     }
     return [first, ...this.namespace.snapshot()]
   }
@@ -131,8 +139,8 @@ export class ReplicatedState {
   /** Restores a snapshot incrementally. The last step replaces the old state atomically. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const iterator = parts[Symbol.iterator]()
-    const { version, members, slots, jobs, mesh, invitations, readers, runs } = (iterator.next().value ??
-      {}) as Record<string, unknown>
+    const { version, members, slots, jobs, mesh, invitations, readers, runs, queries } = (iterator.next()
+      .value ?? {}) as Record<string, unknown>
     if (version !== SNAPSHOT_VERSION)
       throw new Error(`a snapshot of version ${String(version)} cannot be read`)
     const namespace = this.#newNamespace()
@@ -144,6 +152,7 @@ export class ReplicatedState {
     this.invitations.restore(invitations)
     this.readers.restore(readers)
     this.runs.restore(runs)
+    this.queries.restore(queries)
     this.#namespace = namespace
   }
 
@@ -156,6 +165,7 @@ export class ReplicatedState {
     this.invitations.assertInvariants()
     this.readers.assertInvariants()
     this.runs.assertInvariants()
+    this.queries.assertInvariants()
   }
 }
 

@@ -6,6 +6,7 @@ import { outputMerge } from '../../base/output-merge-schema.ts'
 import { blockHealth, type StoreHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery, jobSubject } from '../../rdd/watch.ts'
 import { failedStream, runDetails, type FailedStream, type RunDetails } from './run-messages.ts'
+import { smallQueryDetails } from './small-query-messages.ts'
 
 /** Atomically publishes the files that tasks have staged in `directory`. The target directory may exist already. */
 export const mergeOutput = message({
@@ -192,8 +193,10 @@ const jobRecord = documented({
   tasks: z.number().optional(),
   /** The number of retried attempts, including those known to be lost in the last failover. */
   retried: z.number().optional(),
-  /** Set for a job that runs a step of a query. */
+  /** Set for a job that runs a step of a query, and for a small query. */
   query: jobQuery.optional(),
+  /** Set for a small query, which ran in its program without a job. It has the id of the query, and no events. */
+  small: smallQueryDetails.optional(),
   ...jobSubject.shape,
   /** Set for a detached job. */
   detached: detachedTerms.optional(),
@@ -312,7 +315,7 @@ export const listJobs = message({
   request: z.object({}),
   reply: z.object({ jobs: z.array(jobRecord) }),
 })
-/** An entry of `mesh.jobs`: a job, or a run of a submitted program. */
+/** An entry of `mesh.jobs`: a job, a small query, or a run of a submitted program. */
 export type JobListing = z.infer<typeof jobRecord>
 
 /** Asks the leader to write the starts and ends of jobs that it holds back. */

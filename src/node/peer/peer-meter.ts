@@ -20,6 +20,8 @@ export interface MeterReading {
   folderBytes: { log: number; events: number; outputs: number }
   commitIndex: number
   runningJobs: number
+  /** Those that were reported to this peer while it led. */
+  smallQueries: number
   /** 0 unless this peer leads. */
   pendingTasks: number
   /** Those of the whole mesh. Undefined if no leader has told them. */
@@ -77,6 +79,7 @@ export class PeerMeter {
       connections,
       folderBytes,
       runningJobs: meshLog.state.jobs.list().filter(({ status }) => status === 'running').length,
+      smallQueries: jobs.smallQueries.count,
       pendingTasks: jobs.leading?.pendingTasks() ?? 0,
       activeTasks: await this.#activeTasks(signal),
       runs: meshLog.state.runs.list(),

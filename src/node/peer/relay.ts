@@ -37,6 +37,7 @@ import { meshVersion, peerStatus } from '../messages/log-messages.ts'
 import { relayToClient, relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
 import { fetchProfiles } from '../messages/profile-messages.ts'
 import { peerHistory } from '../messages/history-messages.ts'
+import { reportSmallQueries } from '../messages/small-query-messages.ts'
 
 /** The messages that a client may send through its peer, to the leader or to an executor. */
 const TO_LEADER = table(
@@ -54,6 +55,7 @@ const TO_LEADER = table(
   takeResult,
   checkProgram,
   meshVersion,
+  reportSmallQueries,
 )
 const TO_PEER = table(
   fetchResult,

@@ -9,6 +9,7 @@ import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { flushHistory } from '../jobs/flush-history.ts'
 import { serveRuns, withRuns } from '../jobs/runs/run-service.ts'
+import { withSmallQueries } from '../jobs/small-queries/query-recorder.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
 import { advertisable } from '../../net/client.ts'
@@ -46,11 +47,11 @@ export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, async () => {
     await Promise.all([flushHistory(parts.transport, parts.meshLog), catchUp(parts.meshLog)])
-    const { jobs, runs } = parts.meshLog.state
+    const { jobs, runs, queries } = parts.meshLog.state
     const listed = jobs
       .list()
       .map(({ variablesKey: _key, shuffles: _shuffles, thrown: _thrown, ...job }) => job)
-    return { jobs: withRuns(listed, runs.list()) }
+    return { jobs: withRuns(withSmallQueries(listed, queries.list()), runs.list()) }
   })
   serveRuns(parts.transport, parts.meshLog, () => catchUp(parts.meshLog))
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))

@@ -19,6 +19,8 @@ export interface GroupedJob {
   query?: JobQuery | undefined
   statement?: JobStatement | undefined
   paths?: string[] | undefined
+  /** Set for a query that ran without a job. */
+  small?: object | undefined
 }
 
 /** A job, or a query in the shape of one. Only a query has `jobs`. */
@@ -124,7 +126,7 @@ function queryEntry<Job extends GroupedJob>(jobs: Job[], nowMs: number): JobEntr
     tasks: stepJobs(jobs).reduce((sum, { query }) => sum + query!.tasks, 0),
     retried: jobs.reduce((sum, { retried = 0 }) => sum + retried, 0),
     ...outcomeOf(jobs, nowMs),
-    jobs,
+    jobs: jobs.filter(({ small }) => small === undefined),
   }
 }
 

@@ -135,6 +135,10 @@ const MESH = {
     'Placement slots that are being rebalanced.',
     ({ status }) => status.files.slotsMoving,
   ),
+  shoal_small_queries_total: one(
+    'Queries that ran without a job, and were reported while this peer was the leader.',
+    ({ smallQueries }) => smallQueries,
+  ),
   shoal_jobs_running: one('Running jobs in the mesh.', ({ runningJobs }) => runningJobs),
   shoal_tasks_pending: one(
     'Tasks in the mesh that could start and have not, including those queued behind busy workers. Only the leader counts them, and other peers report 0.',

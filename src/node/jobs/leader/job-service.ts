@@ -34,6 +34,8 @@ import {
   unpersist,
 } from '../../../rdd/index.ts'
 import { recordJobs } from '../../messages/log-messages.ts'
+import { reportSmallQueries } from '../../messages/small-query-messages.ts'
+import type { QueryRecorder } from '../small-queries/query-recorder.ts'
 import { countActiveTasks } from '../../messages/report-messages.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { JobLeader } from './job-leader.ts'
@@ -43,6 +45,7 @@ import type { JobLeader } from './job-leader.ts'
  * `LeaderRole` sets. Every peer has one. While the peer does not lead, requests fail with NOT_LEADER and a hint.
  */
 export class JobService {
+  readonly smallQueries: QueryRecorder
   readonly #transport: Transport
   readonly #notLeader: () => { leader?: PeerId; term: number }
   readonly #meshVersion: () => number
@@ -53,9 +56,11 @@ export class JobService {
     transport: Transport
     notLeader: () => { leader?: PeerId; term: number }
     meshVersion: () => number
+    smallQueries: QueryRecorder
     /** The error for a job of a submitted program whose attempt is over. */
     fence?: (jobId: string) => ShoalError | undefined
   }) {
+    this.smallQueries = options.smallQueries
     this.#transport = options.transport
     this.#notLeader = options.notLeader
     this.#meshVersion = options.meshVersion
@@ -131,7 +136,15 @@ export class JobService {
       const events = await this.#required().close(head.jobId)
       return events.length === 0 ? {} : { events }
     })
-    transport.handle(recordJobs, async () => ({ hasWritten: await this.#required().recorder.flush() }))
+    transport.handle(recordJobs, async () => {
+      const written = await Promise.all([this.#required().recorder.flush(), this.smallQueries.flush()])
+      return { hasWritten: written.includes(true) }
+    })
+    transport.handle(reportSmallQueries, ({ head }) => {
+      this.#required()
+      this.smallQueries.add(head.queries, head.omitted)
+      return {}
+    })
     transport.handle(countActiveTasks, () => ({ tasks: this.#required().activeTasks() }))
     transport.handle(resultLost, ({ head: { jobId, partition, executor } }) => {
       this.#required().step({ type: 'result-lost', jobId, partition, peer: executor })

@@ -22,6 +22,7 @@ import {
   renewLease,
   resultReady,
   unpersist,
+  type AttemptOutcome,
   type BroadcastRef,
   type JobEvent,
   type JobRunner,
@@ -37,6 +38,9 @@ import { retryRefused } from './retry-refused.ts'
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
+import { QUERIES_WITHOUT_JOBS } from '../../log/gates.ts'
+import { queueToLeader, summaryOf } from '../small-queries/report-queries.ts'
+import type { SummaryQueue } from '../small-queries/summary-queue.ts'
 import { newSessionId } from '../../run-identity.ts'
 import { meshVersionFor, VersionGate } from '../version-gate.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
@@ -65,6 +69,9 @@ export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
   readonly session: string
   readonly workerCount: (options: AbortOptions) => Promise<number>
+  /** The small queries that the leader has not heard of. */
+  readonly summaries: SummaryQueue
+  readonly #sharesSummaries: boolean
   readonly #access: MeshAccess
   readonly #shared: SharedClient
   readonly #output: OutputClient
@@ -94,6 +101,8 @@ export class JobClient implements JobRunner {
       environment?: ProgramEnvironment
       isOneMachine?: () => Promise<boolean>
       isProfiled?: boolean
+      /** A queue that outlives this client, so that `close` need not wait for it. */
+      summaries?: SummaryQueue | undefined
       workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
     } = {},
   ) {
@@ -105,6 +114,8 @@ export class JobClient implements JobRunner {
     this.workerCount = async abort =>
       [...((await options.workers?.(abort))?.values() ?? [])].reduce((sum, count) => sum + count, 0)
     this.#log = log
+    this.summaries = options.summaries ?? queueToLeader(access, log)
+    this.#sharesSummaries = options.summaries !== undefined
     this.#closer = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#gate = new VersionGate(access)
     this.#submitter = new JobSubmitter(access, this.session, this.#closer, this.#gate)
@@ -244,6 +255,17 @@ export class JobClient implements JobRunner {
     if (options.onProfile !== undefined) await this.#readProfile(job.jobId, options)
   }
 
+  allowsAttempts(options: AbortOptions): Promise<boolean> {
+    return this.#gate.isOpen(QUERIES_WITHOUT_JOBS, options)
+  }
+
+  recordAttempt(plan: Plan, options: RunOptions, outcome: AttemptOutcome): void {
+    const report = options.query?.report(this.#idOf(options.query), plan, options.step)
+    if (report === undefined) return
+    const labels = { ...options, subject: this.#subjectOf(options) }
+    this.summaries.add(summaryOf(report, labels, this.#access.requester(), outcome))
+  }
+
   async #readProfile(jobId: string, options: RunOptions): Promise<void> {
     using signal = withDeadline(`reading the profile of job ${jobId}`, PROFILE_TIMEOUT_MS, options.signal)
     const profile = profileOf(
@@ -348,7 +370,8 @@ export class JobClient implements JobRunner {
       setImmediate(resolve)
     })
     using deadline = withDeadline('reporting closed jobs to the leader', JOB_CLIENT.closeTimeoutMs)
-    await raceAbort(this.#closer.flush(), deadline).catch(() => undefined)
+    const reported = Promise.all([this.#closer.flush(), !this.#sharesSummaries && this.summaries.flush()])
+    await raceAbort(reported, deadline).catch(() => undefined)
   }
 }
 

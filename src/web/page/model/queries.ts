@@ -27,7 +27,11 @@ export function queriesAndJobs(jobs: readonly ListedJob[], nowMs: number): Liste
   return groupJobs(titled, nowMs).map(entry =>
     entry.jobs === undefined
       ? entry
-      : { ...entry, name: beginningOf(entry.name), outline: outlineOf(entry.jobs, entry.tasks ?? 0) },
+      : {
+          ...entry,
+          name: beginningOf(entry.name),
+          ...(entry.jobs.length > 0 && { outline: outlineOf(entry.jobs, entry.tasks ?? 0) }),
+        },
   )
 }
 
@@ -38,7 +42,7 @@ export function shownStatus(entry: ListedEntry): ReturnType<typeof statusOf> | '
 
 /** Whether the entry has every word of the search, in any case. */
 export function matchesSearch(entry: ListedEntry, search: string): boolean {
-  const { jobId, name, query, callSite, reason, submitted, startedBy, jobs = [entry], steps = [] } = entry
+  const { jobId, name, query, callSite, reason, submitted, startedBy, jobs = [], steps = [] } = entry
   const fields = [
     jobId,
     name,
@@ -52,7 +56,7 @@ export function matchesSearch(entry: ListedEntry, search: string): boolean {
     entry.statement?.text,
     ...steps.flatMap(step => [step.jobId, step.name]),
     ...stepsOf(entry),
-    ...jobs.flatMap(({ paths = [], batch }) => [...paths, batch?.checkpoint]),
+    ...[entry, ...jobs].flatMap(({ paths = [], batch }) => [...paths, batch?.checkpoint]),
   ]
   const text = fields.join(' ').toLowerCase()
   return search
@@ -68,7 +72,8 @@ export function entriesByBatch(
 ): Map<number, ListedEntry[]> {
   const byBatch = new Map<number, ListedEntry[]>()
   for (const entry of entries) {
-    const { batch } = (entry.jobs ?? [entry]).find(job => job.batch && job.batch.id === checkpointId) ?? {}
+    const { batch } =
+      [...(entry.jobs ?? []), entry].find(job => job.batch && job.batch.id === checkpointId) ?? {}
     if (batch !== undefined) byBatch.set(batch.number, [...(byBatch.get(batch.number) ?? []), entry])
   }
   return byBatch
@@ -76,7 +81,9 @@ export function entriesByBatch(
 
 /** What the entry's jobs do for their statement, in order. A query may compute an RDD's rows before its own work. */
 export function stepsOf(entry: ListedEntry): string[] {
-  return [...new Set((entry.jobs ?? [entry]).flatMap(({ statement }) => statement?.step ?? []))]
+  return [
+    ...new Set((entry.jobs?.length ? entry.jobs : [entry]).flatMap(({ statement }) => statement?.step ?? [])),
+  ]
 }
 
 /** The records that releases before 0.6.0 stored have no operations. */

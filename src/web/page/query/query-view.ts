@@ -42,9 +42,11 @@ export function QueryView(props: ViewProps): Child {
       head: 'No such query.',
       text: [`${address.rest} is not in the job history. `, el('a', { href: '/jobs' }, 'All jobs')],
     })
-  const text = plan?.text ?? entry.query?.text ?? ''
+  const { text = entry.query?.text ?? '', isStandalone } = entry.small ?? plan ?? {}
   const sql = el('pre.query-text', { tabindex: 0, role: 'group', 'aria-label': 'Text of the query' }, text)
-  const open = plan?.isStandalone && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL')
+  const open = isStandalone && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL')
+  if (jobs.length === 0)
+    return [queryHeadline('Query', entry, props), panel({ title: 'Text', beside: open }, sql)]
   const frameSteps = plan?.frameSteps?.map(call => el('li', call))
   const noPlan =
     job?.end === undefined ? 'Reading the plan …' : 'No peer that answers has the plan of this query.'
@@ -101,6 +103,7 @@ function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Chi
     jobs = [],
     tasks = 0,
     outline,
+    small,
   } = entry
   const word = { running: 'for', done: 'in', failed: 'after', cancelled: 'after' }[status]
   const soFar = status === 'running' ? ' so far' : ''
@@ -117,7 +120,9 @@ function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Chi
       ],
       head: [`${title} `, statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
       text: sentences(
-        `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
+        small && jobs.length === 0
+          ? `It was small enough to run without a job, and returned ${plural(small.rows, 'row')}.`
+          : `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
         step !== undefined && step !== 'write' && `It is the step "${step}" of its statement.`,
         `It began at ${clock(startedMs, nowMs)}.`,
       ),

@@ -47,7 +47,8 @@ export function SqlView({ address, jobs, nowMs }: ViewProps): Child {
         took(running.elapsedMs),
       ),
     ],
-    job !== undefined && el('a', { href: linkTo('jobs', job.jobId) }, 'Plan and tasks'),
+    job !== undefined &&
+      el('a', { href: linkTo('jobs', job.jobId) }, job.small ? 'Details' : 'Plan and tasks'),
     el('small.far.wide', el('kbd', 'Ctrl+Enter'), ' runs the selection, or everything'),
   )
   return [

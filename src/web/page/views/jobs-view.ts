@@ -103,8 +103,9 @@ function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
   const { jobId, name, reason, outline, callSite, jobs, submitted, startedBy } = entry
   const { paths = [], batch, query, statement, steps } = entry
   const isSql = steps === undefined ? jobs !== undefined : (statement?.text ?? query) !== undefined
+  const kind = jobs && (jobs.length === 0 ? 'small query' : `query of ${plural(jobs.length, 'job')}`)
   const origin = [
-    steps === undefined ? jobs && `query of ${plural(jobs.length, 'job')}` : stepsOf(entry).join(' → '),
+    steps === undefined ? kind : stepsOf(entry).join(' → '),
     submitted && `${submitted.isScheduled ? 'scheduled run' : 'run'} of ${submitted.program.file}`,
     callSite !== undefined && !name.endsWith(callSite) && callSite,
     paths.length > 0 && listed(paths.map(path => shorten(path, 60))),
