@@ -18,7 +18,7 @@ import { CatalogPool } from './catalog/catalog-pool.ts'
 import { DATABASES, POSTGRES } from './config.ts'
 import { failure } from './errors.ts'
 import { Authenticator, negotiate, startupSettings, type Account } from './login.ts'
-import { Backends, type BackendParts } from './session/backends.ts'
+import { Backends, warmUp, type BackendParts } from './session/backends.ts'
 import { SessionState } from './session/session-state.machine.ts'
 import { Session } from './session/session.ts'
 import { ClientSocket } from './wire/client-socket.ts'
@@ -86,6 +86,11 @@ export class PostgresListener implements Disposable {
       { address },
       `cannot serve PostgreSQL clients at ${address}: ${reason}`,
     )
+  }
+
+  /** Starts a query process, which stays, and the analyzer. It resolves when both are ready, and never rejects. */
+  async warmUp(): Promise<void> {
+    await warmUp(this.#parts)
   }
 
   /** Refuses new connections, and ends each other one once its statement is over, or at the deadline. */

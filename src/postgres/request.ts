@@ -100,6 +100,8 @@ export function formatAt(formats: readonly Format[], index: number): Format {
 export type MeshQuestion =
   | { kind: 'parse'; text: string; dialect: Dialect }
   | { kind: 'tables'; dialect: Dialect }
+  /** For a new process. It has no answer. */
+  | { kind: 'warm-up' }
   | { kind: 'query'; request: QueryRequest }
 
 export interface CatalogQuestion {

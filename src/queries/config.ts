@@ -16,8 +16,10 @@ export const SQL_API = {
   memoryBytes: 2 ** 30,
   /** How long a query process has to cancel its jobs; then it is killed. */
   cancelMs: 3_000,
-  /** How long an idle query process waits for the next query. */
+  /** How long an idle query process waits for the next query. The last one of a PostgreSQL listener stays. */
   idleMs: 300_000,
+  /** How long a process that is started ahead of its first query may take to get ready. */
+  warmUpMs: 60_000,
   /** A query process with more resident memory after its query is not reused. */
   idleBytesMax: 400 * 2 ** 20,
   /**

@@ -1,5 +1,6 @@
 import type { WireError } from '../base/index.ts'
 import type { ResultFormat } from './formats.ts'
+import type { QueryHost } from '../node/index.ts'
 import type { ListedReader } from '../node/readers.ts'
 import type { QueryInput } from '../sql/serving.ts'
 
@@ -29,8 +30,21 @@ export interface Query {
   meshKey: Uint8Array
 }
 
+/** A query, and what the peer allows for this run of it. */
+export interface Assignment {
+  query: Query
+  /** Whether it may run without a job, if it is small. */
+  mayAttempt: boolean
+  disk: QueryHost['disk'] | undefined
+}
+
+/** Begins the names of a query process's files in its peer's cache directory. */
+export function filePrefixOf(pid: number | undefined): string {
+  return `query-${pid}-`
+}
+
 export type ToQueryProcess =
-  | { type: 'query'; query: Query }
+  | ({ type: 'query' } & Assignment)
   /** Flow control: the last piece was consumed, so the next may be sent. */
   | { type: 'more' }
   /** The peer has recorded the version of the oldest unanswered `input`, which may now be read. */
@@ -41,6 +55,9 @@ export type ToQueryProcess =
 export type FromQueryProcess =
   /** The process is connected, and has loaded DuckDB. */
   | { type: 'ready' }
+  /** The statement has turned out to change nothing. */
+  | { type: 'read-only' }
+  /** The first one may be empty, and then only says that a job has begun. */
   | { type: 'piece'; bytes: Uint8Array }
   | { type: 'warning'; text: string }
   /** For the peer's log. */
@@ -48,5 +65,5 @@ export type FromQueryProcess =
   | { type: 'input'; input: QueryInput }
   /** For the server that has started the query. The next one waits for the `reply`. */
   | { type: 'ask'; bytes: Uint8Array }
-  /** The last message of a query. `isSpent`: the process must not be reused. */
-  | { type: 'end'; error: WireError | undefined; isSpent: boolean }
+  /** The last message of a query. `bytes`: the answer, unless it came in pieces. `isSpent`: the process must not be reused. */
+  | { type: 'end'; bytes: Uint8Array | undefined; error: WireError | undefined; isSpent: boolean }

@@ -4,7 +4,7 @@ import { watchThisProcess } from '../node/child-processes.ts'
 import { previewOf } from '../node/index.ts'
 import { shortened } from '../node/shorten-error.ts'
 import { SQL_API } from './config.ts'
-import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
+import type { Assignment, FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
 import { parseRequest } from './query-request.ts'
 import { resultBytes, type Chunks } from './result-bytes.ts'
 import { listStoredTables } from './stored-tables.ts'
@@ -21,13 +21,21 @@ class QueryRun {
   readonly #scope: QueryScope
   /** Settles when the peer has taken the last piece. */
   #taken: PromiseWithResolvers<void> | undefined
+  /**
+   * The answer so far, until a job begins or it exceeds one piece. So a small query's answer is one message, and the peer can
+   * repeat the query if this process dies.
+   */
+  #held: Uint8Array | undefined = new Uint8Array()
   #hasEnded = false
 
-  constructor(query: Query) {
-    this.#question = query.question
-    this.#scope = new QueryScope(query, this.#cancelled.signal, message => {
-      // The peer would take a late message for one of the next query.
-      if (!this.#hasEnded) send(message)
+  constructor(assignment: Assignment) {
+    this.#question = assignment.query.question
+    this.#scope = new QueryScope(assignment, this.#cancelled.signal, {
+      send: message => {
+        // The peer would take a late message for one of the next query.
+        if (!this.#hasEnded) send(message)
+      },
+      onJob: () => this.#stopHolding(),
     })
   }
 
@@ -59,11 +67,11 @@ class QueryRun {
     const isSpent = this.#cancelled.signal.aborted || process.memoryUsage.rss() > SQL_API.idleBytesMax
     // The connection stays open, so nothing else would end the calls that the request has left behind.
     this.cancel()
-    const closing = this.#close()
+    const closing = this.#close(isSpent)
     // A complete answer does not wait for the leader to hear of it, unless this process is about to be killed.
     const isStuck = (error !== undefined || isSpent) && !(await closing)
     this.#hasEnded = true
-    send({ type: 'end', error, isSpent: isSpent || isStuck })
+    send({ type: 'end', bytes: this.#held, error, isSpent: isSpent || isStuck })
     // Node writes the cache only on a normal exit, and this process is killed.
     flushCompileCache()
   }
@@ -96,6 +104,11 @@ class QueryRun {
     const { signal } = this.#cancelled
     for await (const chunk of await this.#chunks()) {
       const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
+      if (this.#held !== undefined && this.#held.byteLength + bytes.byteLength <= SQL_API.pieceBytes) {
+        this.#held = Buffer.concat([this.#held, bytes])
+        continue
+      }
+      this.#stopHolding()
       for (let at = 0; at < bytes.byteLength; at += SQL_API.pieceBytes) {
         if (this.#taken !== undefined) await raceAbort(this.#taken.promise, signal)
         this.#taken = Promise.withResolvers()
@@ -104,11 +117,19 @@ class QueryRun {
     }
   }
 
+  #stopHolding(): void {
+    const bytes = this.#held
+    if (bytes === undefined || this.#hasEnded) return
+    this.#held = undefined
+    if (bytes.byteLength > 0) this.#taken = Promise.withResolvers()
+    send({ type: 'piece', bytes })
+  }
+
   /** Never rejects: the statement has taken effect, or failed, either way. @returns whether the session closed in time */
-  async #close(): Promise<boolean> {
+  async #close(isLast: boolean): Promise<boolean> {
     try {
       using deadline = withDeadline('closing the session of a query', SQL_API.cancelMs)
-      await raceAbort(this.#scope.close(), deadline)
+      await raceAbort(this.#scope.close(isLast), deadline)
       return true
     } catch {
       return false
@@ -129,7 +150,7 @@ process.on('message', (message: ToQueryProcess) => {
   else if (message.type === 'reply') current?.onReply(message.bytes)
   else if (message.type === 'cancel') current?.cancel()
   else {
-    current = new QueryRun(message.query)
+    current = new QueryRun(message)
     void current.run()
   }
 })

@@ -5,7 +5,7 @@ import { fromWire, moduleBeside, raceAbort, ShoalError } from '../base/index.ts'
 import { childEnvironment, QUICK_IMPORTS_FLAG, WATCH_DESCRIPTOR } from '../node/child-processes.ts'
 import type { QueryInput } from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
-import type { FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
+import { filePrefixOf, type Assignment, type FromQueryProcess, type ToQueryProcess } from './messages.ts'
 
 /** Characters of a process's last output that explain its death. */
 const STDERR_TAIL = 1_000
@@ -38,7 +38,17 @@ export interface RunningQuery extends Answer {
   readonly finished: Promise<void>
 }
 
+export interface ProcessRun extends RunningQuery {
+  readonly warnings: string[]
+  /** Whether the process has died before the query had any effect: no change, no job, and no byte of an answer. */
+  isRepeatable(): boolean
+}
+
 interface Inbox {
+  mayAttempt: boolean
+  isReadOnly: boolean
+  /** Whether a job or the answer has begun. */
+  hasBegun: boolean
   /** One at most: the process waits for `more`. */
   pieces: Uint8Array[]
   warnings: string[]
@@ -102,8 +112,26 @@ export class QueryProcess {
     return this.#isUsable
   }
 
-  /** The signal cancels the query. A process that does not stop in time is killed. */
-  run(query: Query, signal: AbortSignal, listener: QueryListener = {}): RunningQuery {
+  /** Whether its query may be running without a job. */
+  get mayBeInAttempt(): boolean {
+    return this.#inbox?.mayAttempt === true && !this.#inbox.hasBegun
+  }
+
+  get filePrefix(): string {
+    return filePrefixOf(this.#child.pid)
+  }
+
+  /**
+   * @param signal Cancels the query. A process that does not stop in time is killed.
+   * @param warnings Those of an earlier run of the query, which are added to.
+   */
+  run(
+    assignment: Assignment,
+    signal: AbortSignal,
+    listener: QueryListener,
+    warnings: string[] = [],
+  ): ProcessRun {
+    const { query, mayAttempt } = assignment
     const finished = Promise.withResolvers<void>()
     let killing: NodeJS.Timeout | undefined
     const cancel = (): void => {
@@ -111,8 +139,11 @@ export class QueryProcess {
       killing = setTimeout(() => this.kill(), SQL_API.cancelMs)
     }
     const inbox: Inbox = {
+      mayAttempt,
+      isReadOnly: query.isRestricted || query.question.kind !== 'sql',
+      hasBegun: false,
       pieces: [],
-      warnings: [],
+      warnings,
       end: undefined,
       changed: Promise.withResolvers(),
       listener,
@@ -123,10 +154,15 @@ export class QueryProcess {
       },
     }
     this.#inbox = inbox
-    this.#send({ type: 'query', query })
+    this.#send({ type: 'query', ...assignment })
     if (signal.aborted) cancel()
     else signal.addEventListener('abort', cancel, { once: true })
-    return { pieces: this.#pieces(inbox, signal), warnings: inbox.warnings, finished: finished.promise }
+    return {
+      pieces: this.#pieces(inbox, signal),
+      warnings,
+      finished: finished.promise,
+      isRepeatable: () => inbox.end !== undefined && inbox.isReadOnly && !inbox.hasBegun,
+    }
   }
 
   kill(): void {
@@ -155,20 +191,22 @@ export class QueryProcess {
   }
 
   #onMessage(message: FromQueryProcess): void {
+    const inbox = this.#inbox
+    if (inbox === undefined) return
     if (message.type === 'end') {
+      receive(inbox, message.bytes)
       if (message.isSpent) this.kill()
       this.#end(message.error && fromWire(message.error))
-    } else if (message.type === 'warning') this.#inbox?.warnings.push(message.text)
-    else if (message.type === 'ready') this.#inbox?.listener.onReady?.()
-    else if (message.type === 'note') this.#inbox?.listener.onNote?.(message.text)
+    } else if (message.type === 'warning') {
+      if (!inbox.warnings.includes(message.text)) inbox.warnings.push(message.text)
+    } else if (message.type === 'read-only') inbox.isReadOnly = true
+    else if (message.type === 'ready') inbox.listener.onReady?.()
+    else if (message.type === 'note') inbox.listener.onNote?.(message.text)
     else if (message.type === 'ask') void this.#reply(message.bytes)
     else if (message.type === 'input') {
-      this.#inbox?.listener.onInput?.(message.input)
+      inbox.listener.onInput?.(message.input)
       this.#send({ type: 'recorded' })
-    } else {
-      this.#inbox?.pieces.push(message.bytes)
-      this.#inbox?.changed.resolve()
-    }
+    } else receive(inbox, message.bytes)
   }
 
   async #reply(question: Uint8Array): Promise<void> {
@@ -221,4 +259,11 @@ export class QueryProcess {
       `the process that ran this query ended with ${how}; ${MAY_HAVE_COMMITTED}`,
     )
   }
+}
+
+function receive(inbox: Inbox, bytes: Uint8Array | undefined): void {
+  inbox.hasBegun = true
+  if (bytes === undefined || bytes.byteLength === 0) return
+  inbox.pieces.push(bytes)
+  inbox.changed.resolve()
 }

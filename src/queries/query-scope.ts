@@ -1,7 +1,7 @@
 import { raceAbort, ShoalError, toWire, type ErrorCode } from '../base/index.ts'
-import { KeptConnection, type Mesh } from '../node/index.ts'
+import { KeptConnection, peerFilesOf, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
-import type { SqlOptions, StatementResult } from '../sql/client.ts'
+import { QueryFiles, type SqlOptions, type StatementResult } from '../sql/client.ts'
 import {
   hasUsedView,
   isWord,
@@ -13,7 +13,7 @@ import {
   type QueryInput,
 } from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
-import type { FromQueryProcess, Query } from './messages.ts'
+import { filePrefixOf, type Assignment, type FromQueryProcess, type Query } from './messages.ts'
 
 /** The errors that are about a reader's own query. Others may name the files behind a view. */
 const SHOWN_TO_READERS: readonly ErrorCode[] = [
@@ -26,6 +26,13 @@ const SHOWN_TO_READERS: readonly ErrorCode[] = [
 
 /** The requests of this process run one at a time. */
 const connection = new KeptConnection()
+let queryFiles: QueryFiles | undefined
+
+interface ScopePorts {
+  send: (message: FromQueryProcess) => void
+  /** Called before each job is submitted. */
+  onJob: () => void
+}
 
 /** The mesh as one request may use and see it. */
 export class QueryScope {
@@ -33,7 +40,9 @@ export class QueryScope {
   /** Those for the requester. It grows while the query runs. */
   readonly warnings: string[] = []
   readonly #query: Query
-  readonly #send: (message: FromQueryProcess) => void
+  readonly #mayAttempt: boolean
+  readonly #send: ScopePorts['send']
+  readonly #onJob: ScopePorts['onJob']
   readonly #notes = new Set<string>()
   /** Each resolves when the peer has recorded that input's version. */
   readonly #inputs = new Map<string, Promise<void>>()
@@ -41,7 +50,10 @@ export class QueryScope {
   #mesh: Mesh | undefined
   #reply: PromiseWithResolvers<Uint8Array> | undefined
 
-  constructor(query: Query, signal: AbortSignal, send: (message: FromQueryProcess) => void) {
+  constructor({ query, mayAttempt, disk }: Assignment, signal: AbortSignal, { send, onJob }: ScopePorts) {
+    queryFiles ??= new QueryFiles(disk && peerFilesOf(disk, filePrefixOf(process.pid)))
+    this.#mayAttempt = mayAttempt
+    this.#onJob = onJob
     this.#query = query
     this.signal = signal
     this.#send = send
@@ -63,9 +75,15 @@ export class QueryScope {
       name: 'http sql',
       signal: this.signal,
       onWarning,
+      ...(queryFiles && { queryFiles }),
     })
+    this.#mesh.onJobEvent(this.#onJob)
     this.#mesh.setJobGroup(reader ? `reader ${reader.name}` : jobGroup)
-    limitJobs(this.#mesh, { pool: reader && `reader ${reader.name}`, unfetchedBytes: SQL_API.unfetchedBytes })
+    limitJobs(this.#mesh, {
+      pool: reader && `reader ${reader.name}`,
+      unfetchedBytes: SQL_API.unfetchedBytes,
+      hasNoAttempts: !this.#mayAttempt,
+    })
     if (reader) restrictToTables(this.#mesh, reader.tables)
     if (this.#query.reportsInputs)
       watchInputs(this.#mesh, input => raceAbort(this.#report(input), this.signal))
@@ -87,6 +105,7 @@ export class QueryScope {
       onStart: commands => {
         if (!isOneQuery(sql, commands)) this.forbidCaching()
         if (this.#query.isRestricted) refuseChanges(commands)
+        else if (isOneQuery(sql, commands)) this.#send({ type: 'read-only' })
       },
       signal: this.signal,
     })
@@ -134,8 +153,10 @@ export class QueryScope {
     return new ShoalError(code, { reason }, reason)
   }
 
-  async close(): Promise<void> {
+  /** @param isLast The process is about to be killed. */
+  async close(isLast: boolean): Promise<void> {
     await this.#mesh?.close()
+    if (isLast) await connection.flush()
   }
 
   #report(input: QueryInput): Promise<void> {

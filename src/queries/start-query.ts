@@ -35,6 +35,12 @@ export interface Requester extends Pick<QueryListener, 'onAsk'> {
   signal: AbortSignal
 }
 
+/** Keeps a query process ready, which this question warms up. It resolves when the first one is. */
+export async function keepWarm({ queries, addresses, meshKey }: SqlParts, question: Question): Promise<void> {
+  const terms = { isRestricted: true, reader: undefined, reportsInputs: false }
+  await queries.keepWarm(() => ({ question, ...terms, peers: addresses(), meshKey: meshKey() }))
+}
+
 /** Like `startQuery`, but takes the result of an equal request if that is still valid. That needs no slot. */
 export async function startCachedQuery(
   parts: SqlParts,

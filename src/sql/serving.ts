@@ -18,6 +18,7 @@ export {
   startRows,
   watchInputs,
 } from './api/served/served-query.ts'
+export { warmUpSql } from './api/served/warm-up.ts'
 export type { Collation, SourceColumn } from './delta/log/source-types.ts'
 export { collationKey } from './duckdb/collation-key.ts'
 export { jsonText } from './duckdb/json-value.ts'
@@ -28,6 +29,7 @@ export { untypedParameter } from './parser/parameter-types.ts'
 export { edited, errorPosition, withoutLine, type EditedText } from './parser/source-text.ts'
 export { isWord, tokensOf } from './parser/tokens.ts'
 export { ownExpressions, type Expression, type Query } from './parser/tree.ts'
+export { ATTEMPT } from './query/short/limits.ts'
 export type { FixedVersion } from './sources/fixed-versions.ts'
 export type { QueryInput } from './sources/connection-state.ts'
 export { failingCondition } from './duckdb/sql-errors.ts'

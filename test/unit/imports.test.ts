@@ -114,8 +114,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { status: 'connectivity health-notes health-warnings members-view pair-lines peer-reporter peer-status' },
     {
-      executor: 'cache/replica-targets executor executor-options results/store-part',
-      jobs: 'flush-history version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
+      executor:
+        'cache/replica-targets executor executor-options query-host worker/peer-files results/store-part',
+      jobs: 'flush-history version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/* small-queries/*',
     },
     {
       broadcast: 'index messages',
@@ -132,7 +133,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { cache: '*', shuffle: '*' },
     {
       worker:
-        'cache-files file-part memory-grants message-pipe partition-cache resident-bytes task-console watchdog-protocol worker-cells worker-protocol',
+        'cache-files file-part memory-grants message-pipe partition-cache peer-files resident-bytes task-console watchdog-protocol worker-cells worker-protocol',
     },
   ],
   'src/node/executor/worker': [{ profiling: '*' }],
@@ -141,7 +142,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { detached: '*' },
     { runs: '*' },
     { requester: 'job-client program-environment' },
-    { events: '*' },
+    { events: '*', 'small-queries': '*' },
   ],
   'src/node/log': [{ runs: '*' }],
   'src/postgres': [
@@ -231,13 +232,13 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
-      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served/resolved-tables served/served-query sql-context table table-registry text-table udf',
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served/resolved-tables served/served-query served/warm-up sql-context table table-registry text-table udf',
     },
     { connectors: 'index options', frame: '*', streams: '*' },
     { statements: 'alter/change-types run-script session' },
     {
       query:
-        'computed-source dataset-source frame-columns pins query-run saving/saved-formats sql-options sql-query stored-rows',
+        'computed-source dataset-source frame-columns pins query-run saving/saved-formats short/limits sql-options sql-query stored-rows',
     },
     {
       optimizer: 'optimizer-rule plan-optimized udfs/early-stop',
@@ -251,7 +252,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { conversions: '*' },
     { duckdb: '*' },
   ],
-  'src/sql/api': [{ served: 'resolved-tables served-query' }],
+  'src/sql/api': [{ served: 'resolved-tables served-query warm-up' }],
   'src/sql/connectors': [{ mirror: 'mirror mirror-position' }, { connection: 'address connection failures' }],
   'src/sql/streams': [
     {

@@ -39,6 +39,7 @@ export async function preparePostgres(
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
     const port = await listener.listen(at, last > 0 && last < 65_536 ? last : undefined)
+    void listener.warmUp()
     await writeFile(file, `${port}\n`)
     const isWildcard = at.host === '0.0.0.0' || at.host === '::'
     const host = isWildcard ? (settings.httpHost?.[0] ?? hostOf(peer.addresses()[0] ?? '')) : at.host

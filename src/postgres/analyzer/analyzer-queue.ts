@@ -1,11 +1,31 @@
+import { serialize } from 'node:v8'
 import { hasCode, moduleBeside, withDeadline } from '../../base/index.ts'
+import { INTEGER, VARCHAR } from '../../rows/types/data-type.ts'
 import { POSTGRES } from '../config.ts'
+import type { TranslationRequest } from '../dialect/analyzer.ts'
 import { errorFields, failure } from '../errors.ts'
 import { PgliteProcess } from '../pglite/pglite-process.ts'
 import { ANSWER } from '../request.ts'
 import { jsonMessage } from '../wire/encoding.ts'
 
 const MAIN = moduleBeside(import.meta.url, 'analyzer-main')
+
+/** PostgreSQL's code is compiled when it first runs, and its caches of the system tables start empty. */
+const WARM_UP: TranslationRequest = {
+  sql: 'SELECT name, sum(id) FROM warm WHERE id <> 0 GROUP BY name ORDER BY 2 LIMIT 1',
+  parameters: [],
+  values: [],
+  inputZones: { literals: 'UTC', values: 'UTC' },
+  tables: [
+    {
+      name: 'warm',
+      columns: [
+        { name: 'id', type: INTEGER },
+        { name: 'name', type: VARCHAR },
+      ],
+    },
+  ],
+}
 
 interface Waiter {
   reader: string | undefined
@@ -32,6 +52,11 @@ export class AnalyzerQueue {
     this.#waiting.add(waiter)
     if (!this.#isServing) void this.#serve()
     return await promise.finally(() => signal.removeEventListener('abort', withdraw))
+  }
+
+  /** Starts the process. It never rejects. */
+  async warmUp(): Promise<void> {
+    await this.ask(undefined, serialize(WARM_UP), new AbortController().signal)
   }
 
   close(): void {

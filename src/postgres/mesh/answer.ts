@@ -4,6 +4,7 @@ import {
   requiredColumns,
   resolveTables,
   resultShape,
+  warmUpSql,
   type MirrorColumn,
 } from '../../sql/serving.ts'
 import type { QueryScope } from '../../queries/query-scope.ts'
@@ -33,6 +34,7 @@ export async function* answer(question: MeshQuestion, scope: QueryScope): AsyncG
       yield jsonMessage(ANSWER.head, parseScript(question.text, question.dialect))
     else if (question.kind === 'tables')
       yield jsonMessage(ANSWER.head, await catalogTables(question.dialect, scope))
+    else if (question.kind === 'warm-up') await Promise.all([scope.attach(), warmUpSql(scope.signal)])
     else {
       const { request } = question
       query =

@@ -1,7 +1,7 @@
 import { moduleBeside, raceAbort } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
 import type { Reader } from '../../node/readers.ts'
-import { startCachedQuery, type Requester, type SqlParts } from '../../queries/start-query.ts'
+import { keepWarm, startCachedQuery, type Requester, type SqlParts } from '../../queries/start-query.ts'
 import type { AnalyzerQueue } from '../analyzer/analyzer-queue.ts'
 import type { CatalogPool } from '../catalog/catalog-pool.ts'
 import { POSTGRES, type Dialect } from '../config.ts'
@@ -23,6 +23,15 @@ export interface BackendParts extends SqlParts {
   analyzer: AnalyzerQueue
   catalogs: CatalogPool
   spoolSpace: SpoolSpace
+}
+
+/** Starts the processes that a first query would otherwise wait for. It never rejects: that query then meets the same fault. */
+export async function warmUp(parts: BackendParts): Promise<void> {
+  const request: MeshQuestion = { kind: 'warm-up' }
+  await Promise.all([
+    keepWarm(parts, { kind: 'module', url: ANSWER_MODULE, request }),
+    parts.analyzer.warmUp(),
+  ])
 }
 
 /** Takes the questions of one connection to the query processes and the catalog. */

@@ -17,6 +17,7 @@ type Setup = Pick<PeerOptions, 'memoryBytes'> & { peers?: number; cachesResults?
 export function useListener({ peers = 1, cachesResults = false, ...options }: Setup = {}) {
   const stack = new AsyncDisposableStack()
   let peer: Peer
+  let listener: PostgresListener
   let keyFile: string
   const server = {
     port: 0,
@@ -28,6 +29,9 @@ export function useListener({ peers = 1, cachesResults = false, ...options }: Se
     logged: [] as string[],
     get peer() {
       return peer
+    },
+    get listener() {
+      return listener
     },
     url: (user = 'read.never', password = accessToken(peer.meshKey(), { scope: 'read' })) =>
       `postgresql://${user}:${password}@127.0.0.1:${server.port}/shoal`,
@@ -47,7 +51,7 @@ export function useListener({ peers = 1, cachesResults = false, ...options }: Se
     const directory = mesh.dataDirectory(peer)
     keyFile = `${directory}/mesh.key`
     const parts = {
-      queries: stack.use(new QueryPool()),
+      queries: stack.use(new QueryPool(peer.queryHost)),
       results: cachesResults ? new ResultCache(peer.revisions) : undefined,
       readers: peer.readers,
       meshKey: () => peer.meshKey(),
@@ -59,9 +63,8 @@ export function useListener({ peers = 1, cachesResults = false, ...options }: Se
     const http = { ...parts, mesh: peer.mesh, meshId: peer.meshId, at, signal }
     server.uncachedUrl = stack.use(await startHttpServer({ ...http, results: undefined })).url
     server.httpUrl = stack.use(await startHttpServer(http)).url
-    server.port = await stack
-      .use(new PostgresListener({ ...parts, directory, revisions: peer.revisions }))
-      .listen(at)
+    listener = stack.use(new PostgresListener({ ...parts, directory, revisions: peer.revisions }))
+    server.port = await listener.listen(at)
   })
   afterAll(() => stack.disposeAsync())
   return server

@@ -4,7 +4,7 @@ import { blockDataPath, readBlockFile } from '../../../dht/worker.ts'
 import type { PeerFiles } from '../../../rdd/worker.ts'
 import { copiesDirectoryIn } from '../../../sql/worker.ts'
 
-interface PeerDisk {
+export interface PeerDisk {
   self: string
   dataDirectory: string
   cacheDirectory: string
