@@ -1,4 +1,5 @@
 import type { Functions } from '../parser/functions.ts'
+import { mayGenerate } from '../parser/generators.ts'
 import { calledName } from '../parser/nodes.ts'
 import { expressionsIn, fromsIn, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
 import { partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
@@ -6,7 +7,6 @@ import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { peersOfShortQuery } from '../planner/steps/fewer-peers.ts'
 import type { Workers } from '../planner/steps/locality.ts'
 import type { Input } from '../planner/steps/step.ts'
-import { mayGenerate } from './short/generators.ts'
 
 /** Functions that take many times as long for a value as its scan. */
 const COSTLY_FUNCTION =

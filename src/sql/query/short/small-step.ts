@@ -1,11 +1,11 @@
 import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
+import { mayGenerate } from '../../parser/generators.ts'
 import type { Query } from '../../parser/tree.ts'
 import { bytesOfAll } from '../../planner/planner-context.ts'
 import { hasLongRows } from '../../planner/steps/relation.ts'
 import type { QuerySpec } from '../query-spec.ts'
 import type { Planned } from '../query-steps.ts'
 import type { StoredInput } from './fetch-price.ts'
-import { mayGenerate } from './generators.ts'
 import { ATTEMPT } from './limits.ts'
 
 /** The tables of a query's only step, if the process that has planned it may try to run it. Otherwise undefined. */

@@ -73,7 +73,7 @@ describe('many groups on three peers', () => {
     using run = vi.spyOn(Database.prototype, 'run')
     const mesh = createLocal({ files, memoryLimitBytes: 64 * 2 ** 20 })
     mesh.registerTable('t', '/t.parquet')
-    const sql = top(`list(repeat(wide::varchar, 8)), id from t group by id`)
+    const sql = top(`len(list(repeat(wide::varchar, 300))), id from t where permille < 50 group by id`)
     const steps = await stepsOf(mesh, sql, { groupsByFilter: true, parts: 2, wholeBytes: 0 })
     expect(steps[0]).toBe('2 t by id, without a shuffle')
     expect(run.mock.calls.some(([statement]) => statement.includes('>> 32'))).toBe(true)

@@ -1,6 +1,6 @@
-import { isDynamicSql } from '../../parser/functions.ts'
-import { argumentsOf, constantValue, isCall } from '../../parser/nodes.ts'
-import { expressionsIn, queriesIn, type Expression, type Query } from '../../parser/tree.ts'
+import { isDynamicSql } from './functions.ts'
+import { argumentsOf, constantValue, isCall } from './nodes.ts'
+import { expressionsIn, queriesIn, type Expression, type Query } from './tree.ts'
 
 /** Scalar and table functions whose arguments decide the size of their result. */
 const GENERATORS = new Set([
