@@ -313,7 +313,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { subqueries: 'branches inner-queries outer-query set-operation' },
     { fields: 'prune-fields', skew: 'frequent-keys', windows: 'ranged-windows window-frames window-keys' },
     {
-      aggregates: 'aggregation grouping merge-formulas moments sketches',
+      aggregates: 'aggregation filtered-groups grouping merge-formulas moments sketches',
       keys: 'bucket-results hash-keys key-ranges key-types local-ranges row-bytes shuffle-by-keys',
       skipping: 'leading-zones zone zone-filter',
     },
