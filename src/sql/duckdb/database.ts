@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
@@ -101,6 +101,10 @@ export class Database implements AsyncDisposable {
   readonly #signal: AbortSignal | undefined
   /** A connection runs one statement at a time. */
   #last: Promise<unknown> = Promise.resolve()
+  /** The statements of `runLater`. */
+  readonly #deferred: string[] = []
+  /** Those of `applySettings`. */
+  #parameters: { types: string[]; values: Uint8Array } = { types: [], values: new Uint8Array() }
   #files = 0
   #isDiscarded = false
   #isClosed = false
@@ -174,18 +178,31 @@ export class Database implements AsyncDisposable {
   /** Sets the time zone, and binds the values of the parameters. */
   async applySettings({ timeZone, values }: QuerySettings): Promise<void> {
     await this.set('TimeZone', timeZone)
-    const script: string[] = []
+    const types: string[] = []
+    this.#parameters = { types, values }
     for (const [name, given] of decodeRows<[string, unknown]>(values)) {
       // A variable that is not set is NULL.
       if (given === null) continue
       const { value, type } = boundValue(this.library, name, given)
+      types.push(`${identifier(name)} ${type.toString()}`)
       const start = `SET VARIABLE ${identifier(name)} =`
       const constant = constantOf(this.library, value, type)
-      if (constant !== undefined) script.push(`${start} ${constant}`)
+      // A call with a bound value costs three times as much as a statement of a script.
+      if (constant !== undefined) this.runLater(`${start} ${constant}`)
       else await this.#enqueue(() => this.#connection.run(`${start} $1`, [value], [type]))
     }
-    // A call with a bound value costs three times as much as a statement of a script.
-    if (script.length > 0) await this.#enqueue(() => this.#connection.run(script.join(';')))
+  }
+
+  /** Equal for connections with the same time zone and the same types of parameters. @param withValues And the same values. */
+  settingsKey(withValues: boolean): string {
+    const { types, values } = this.#parameters
+    const digest = withValues && types.length > 0 ? hash('sha256', values) : ''
+    return `${this.#instance.settings.get('TimeZone')} ${types.join()} ${digest}`
+  }
+
+  /** Runs a statement that cannot fail before the next one, or never if there is none. */
+  runLater(sql: string): void {
+    this.#deferred.push(sql)
   }
 
   /** The sandbox directory. It is created on first use and removed on close. */
@@ -332,7 +349,13 @@ export class Database implements AsyncDisposable {
   }
 
   #enqueue<T>(call: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(() => this.#interruptible(call))
+    const result = this.#last.then(async () => {
+      const { length } = this.#deferred
+      // If they fail after all, they stay, so that no statement runs without them.
+      if (length > 0) await this.#interruptible(() => this.#connection.run(this.#deferred.join(';')))
+      this.#deferred.splice(0, length)
+      return await this.#interruptible(call)
+    })
     this.#last = result.catch(() => undefined)
     return result
   }

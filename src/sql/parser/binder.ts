@@ -1,3 +1,4 @@
+import type { JS } from '@duckdb/node-api'
 import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
@@ -11,8 +12,11 @@ import { WrittenText } from './names/written-text.ts'
 import { calledName, select, signature } from './nodes.ts'
 import { normalized } from './normalized.ts'
 import { printing, serialized } from './printing.ts'
+import { described, keepShape, parsedByShape, printedByShape } from './shapes/kept-shapes.ts'
+import { shapeOf, type Shape } from './shapes/slots.ts'
+import type { ParsedText } from './shapes/text-shape.ts'
 import { located } from './source-text.ts'
-import { copied, expressionsIn, type Expression, type Query } from './tree.ts'
+import { copied, expressionsIn, fromsIn, queriesIn, type Expression, type Query } from './tree.ts'
 import { ifDistributable, NotDistributable } from './not-distributable.ts'
 import { withReusedCtesMaterialized } from './reused-ctes.ts'
 
@@ -20,10 +24,16 @@ type Parsed =
   | { error: false; statements: { node: Query }[] }
   | { error: true; error_type: string; error_message: string; position?: string }
 
-/** Parsed queries by their text, with DuckDB's JSON for them. The size is counted in characters of the text. */
-const parsed = new LRUCache<string, { tree: Query; json: string }>({
-  maxSize: 200_000,
-  sizeCalculation: (_, sql) => sql.length + 1,
+/** The size is counted in characters of the key. */
+const BY_TEXT = { maxSize: 200_000, sizeCalculation: (_: unknown, sql: string) => sql.length + 1 }
+/** Parsed queries by their text. */
+const parsed = new LRUCache<string, ParsedText>(BY_TEXT)
+/** The statements of `declare` that have succeeded. */
+const validTables = new LRUCache<string, true>(BY_TEXT)
+/** The results of `constantRows`, by their settings and queries. The size is counted in rows too. */
+const constants = new LRUCache<string, JS[][]>({
+  ...BY_TEXT,
+  sizeCalculation: (rows, key) => key.length + 10 * rows.length,
 })
 
 /** Uses DuckDB as the planner's parser and type checker, over empty tables with the real schemas. */
@@ -33,6 +43,8 @@ export class Binder {
   readonly udfs: readonly FragmentFunction[]
   readonly #printed = new Map<string, string>()
   readonly #described = new Map<string, TypedColumn[]>()
+  /** The statement that has created each table. */
+  readonly #declared = new Map<string, string>()
 
   constructor(database: Database, udfs: readonly FragmentFunction[] = []) {
     this.database = database
@@ -61,9 +73,9 @@ export class Binder {
 
   /** Parses a user's query, and gives aliases to the columns that have none. @throws SQL_INVALID */
   async parseNamed(sql: string): Promise<Query | undefined> {
-    const { tree, json } = (await this.#parse(sql)) ?? {}
-    if (tree === undefined || unnamedItems(tree).length === 0) return copied(tree)
-    const written = writtenTree(sql, json!)!
+    const known = await this.#parse(sql)
+    if (known === undefined || unnamedItems(known.tree).length === 0) return copied(known?.tree)
+    const written = known.written()
     for (const [item, name] of columnNames(written, new WrittenText(sql), each => this.callsUdf(each)))
       item.alias = name
     return treeOf(sql, serialized(written))
@@ -71,12 +83,17 @@ export class Binder {
 
   /** The parser's own tree, with the locations of its nodes. The planner cannot use it. @throws SQL_INVALID */
   async parseAsWritten(sql: string): Promise<Query | undefined> {
-    const known = await this.#parse(sql)
-    return known && writtenTree(sql, known.json)
+    return (await this.#parse(sql))?.written()
   }
 
-  async #parse(sql: string): Promise<{ tree: Query; json: string } | undefined> {
-    return parsed.get(sql) ?? remember(sql, await this.#text(`json_serialize_sql(${literal(sql)})`))
+  async #parse(sql: string): Promise<ParsedText | undefined> {
+    let known = parsed.get(sql) ?? parsedByShape(sql)
+    if (known === undefined) {
+      known = parsedText(sql, await this.#text(`json_serialize_sql(${literal(sql)})`))
+      if (known !== undefined) keepShape(sql, known)
+    }
+    parsed.set(sql, known)
+    return known
   }
 
   async expression(sql: string): Promise<Expression> {
@@ -87,8 +104,12 @@ export class Binder {
 
   /** Prints a tree and verifies the round trip, because DuckDB misprints some trees. @throws NotDistributable */
   async print(query: Query): Promise<string> {
-    const wanted = signature(query)
-    const known = this.#printed.get(wanted)
+    return await this.#print(query, shapeOf(query))
+  }
+
+  async #print(query: Query, shape: Shape): Promise<string> {
+    const key = shape.key + JSON.stringify(shape.values)
+    const known = this.#printed.get(key) ?? printedByShape(shape)
     if (known !== undefined) return known
     try {
       const marked = withReusedCtesMaterialized(query)
@@ -97,9 +118,13 @@ export class Binder {
         `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${printing(marked)} AS printed)`,
       )
       const [sql, json] = row!
-      const reread = parsed.get(sql) ?? remember(sql, json)
-      if (signature(reread?.tree) === (marked === query ? wanted : signature(marked)))
-        return this.#printed.set(wanted, sql).get(wanted)!
+      const reread = parsed.get(sql) ?? parsedText(sql, json)
+      parsed.set(sql, reread)
+      if (reread !== undefined && signature(reread.tree) === signature(marked)) {
+        keepShape(sql, reread, shape)
+        this.#printed.set(key, sql)
+        return sql
+      }
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
     }
@@ -112,14 +137,43 @@ export class Binder {
 
   /** @throws NotDistributable when it does not bind on its own */
   async describe(query: Query): Promise<TypedColumn[]> {
-    const sql = await this.print(query)
+    const shape = shapeOf(query)
+    const key = this.#bindingKey(query, shape)
+    const known = key === undefined ? undefined : described.get(key)
+    if (known !== undefined) return structuredClone(known)
+    const sql = await this.#print(query, shape)
     try {
-      return await this.describeText(sql.startsWith('SUMMARIZE') ? `(${sql})` : sql)
+      const columns = await this.describeText(sql.startsWith('SUMMARIZE') ? `(${sql})` : sql)
+      if (key !== undefined) described.set(key, structuredClone(columns))
+      return columns
     } catch (error) {
       if (error instanceof DuckError)
         throw new NotDistributable('its parts do not stand on their own', { cause: error })
       throw error
     }
+  }
+
+  /** All that decides the columns of a query. Undefined if that includes something that this binder does not know. */
+  #bindingKey(query: Query, { key, needsParameters }: Shape): string | undefined {
+    if (this.udfs.length > 0) return undefined
+    const parts = [key, this.database.settingsKey(needsParameters)]
+    const ctes = new Set(queriesIn(query).flatMap(({ cte_map }) => cte_map.map.map(cte => cte.key)))
+    for (const from of fromsIn(query)) {
+      if (from.type === 'TABLE_FUNCTION') return undefined
+      if (from.type !== 'BASE_TABLE') continue
+      const table = this.#declared.get(from.table_name)
+      if (table === undefined && !ctes.has(from.table_name)) return undefined
+      parts.push(table ?? '')
+    }
+    return parts.join('\0')
+  }
+
+  /** The rows of a query that reads no table and calls no volatile function. They must not be changed. */
+  async constantRows<Row extends JS[]>(sql: string): Promise<Row[]> {
+    const key = `${this.database.settingsKey(true)}\0${sql}`
+    const rows = constants.get(key) ?? (await this.database.rows(sql))
+    constants.set(key, rows)
+    return rows as Row[]
   }
 
   /** Whether a query binds on its own, which a correlated one does not. */
@@ -147,7 +201,11 @@ export class Binder {
 
   async declare(name: string, columns: readonly TypedColumn[]): Promise<void> {
     const fields = columns.map(each => `${identifier(each.name)} ${castName(each.type)}`)
-    await this.database.run(`CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`)
+    const sql = `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`
+    if (validTables.get(sql)) this.database.runLater(sql)
+    else await this.database.run(sql)
+    validTables.set(sql, true)
+    this.#declared.set(name, sql)
   }
 
   /** Gives a declared table other columns. */
@@ -169,11 +227,9 @@ const UNUSED_FIELDS = /,"(?:query_location":\d+|is_implicit":\w+|limit_type":"RO
 const NO_LOCATION = /,"query_location":\d{20}/g
 
 /** @param json What DuckDB has parsed the text to. @throws SQL_INVALID */
-function remember(sql: string, json: string): { tree: Query; json: string } | undefined {
+function parsedText(sql: string, json: string): ParsedText | undefined {
   const tree = treeOf(sql, json)
-  const entry = tree && { tree, json }
-  parsed.set(sql, entry)
-  return entry
+  return tree && { tree, written: () => writtenTree(sql, json)! }
 }
 
 function treeOf(sql: string, json: string): Query | undefined {

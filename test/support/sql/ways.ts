@@ -7,3 +7,6 @@ export const WAYS = {
 
 /** Plans as for several machines, with the default network budget. Use it with `scattered`. */
 export const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 0, parts: 5, network: true }
+
+/** Small queries run without a job, as they do on a mesh. */
+export const SHORT_PATH = { shortPath: true }

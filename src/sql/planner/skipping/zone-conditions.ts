@@ -171,7 +171,7 @@ export class ZoneConditions {
     const list =
       how === 'in list' ? items : given.length > 1 ? `[NULL::${sqlName(type)}, ${items}][2:]` : `[${items}]`
     const values = `SELECT unnest(list_slice(${list}, 1, ${CONSTANTS_MAX + 1})) AS v`
-    const rows = await this.#binder.database.rows<[string, Key | null, boolean | null]>(
+    const rows = await this.#binder.constantRows<[string, Key | null, boolean | null]>(
       `SELECT typeof(v), ${key}, k = v FROM (SELECT v, TRY_CAST(v AS ${sqlName(type)}) AS k FROM (${values}))`,
     )
     const constants: Constant[] = []
