@@ -307,7 +307,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/sql/parser': [
-    { faults: 'avoid-faults rewrite-faults', names: 'column-names item-printer written-text' },
+    { faults: 'avoid-faults rewrite-faults', names: 'column-names item-printer written-text', shapes: '*' },
   ],
   'src/sql/planner': [
     { subqueries: 'branches inner-queries outer-query set-operation' },

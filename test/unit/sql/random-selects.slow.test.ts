@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
+import { withOtherValues } from '../../support/sql/other-values.ts'
 import { randomSelect } from '../../support/sql/random-select.ts'
 import { referenceAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
-import { OVER_NETWORK, WAYS } from '../../support/sql/ways.ts'
+import { OVER_NETWORK, SHORT_PATH, WAYS } from '../../support/sql/ways.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 import { inRotation, runs } from '../../support/seeds.ts'
 
@@ -38,10 +39,28 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
       async (seed, { skip }) => {
         const query = randomSelect(seed)
         const wanted = (await referenceAnswer(judge, query)) ?? skip('DuckDB has no answer')
-        for (const [way, tuning] of [['whole', {}] as const, ...inRotation(Object.entries(TUNINGS), seed)]) {
+        const whole = Object.entries({ whole: {}, 'short path': SHORT_PATH })
+        for (const [way, tuning] of [...whole, ...inRotation(Object.entries(TUNINGS), seed)]) {
           const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()
+        }
+      },
+    )
+
+    test.for(seeds)(
+      'the kept shape of random SELECT %i matches it with other values',
+      async (seed, { skip }) => {
+        const query = randomSelect(seed)
+        if ((await referenceAnswer(judge, query)) === undefined) skip('DuckDB has no answer')
+        for (const sql of [query.sql, ...withOtherValues(query.sql, seed)]) {
+          const wanted = await referenceAnswer(judge, { ...query, sql })
+          if (wanted === undefined) continue
+          const table = local.sql(sql, { tables, tuning: SHORT_PATH, asText: true })
+          expect(
+            await answerOf(table).then(given => difference(given, wanted, query), String),
+            sql,
+          ).toBeUndefined()
         }
       },
     )

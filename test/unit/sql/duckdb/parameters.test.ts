@@ -44,9 +44,14 @@ test('a parameter has the value and the type that binding it gives', async () =>
   instance.closeSync()
 })
 
-test('numbers, texts and dates are set in one call', async () => {
+test('numbers, texts and dates are set in one call, before the first statement', async () => {
   await (await openWith([]))[Symbol.asyncDispose]()
   using run = vi.spyOn(library.DuckDBConnection.prototype, 'run')
-  await using _ = await openWith(Array.from({ length: 20 }, (_, n) => [n, `${n}`, new Date(n), null]).flat())
-  expect(run).toHaveBeenCalledTimes(1)
+  await using database = await openWith(
+    Array.from({ length: 20 }, (_, n) => [n, `${n}`, new Date(n), null]).flat(),
+  )
+  expect(run).not.toHaveBeenCalled()
+  await database.run('SELECT 1')
+  await database.run('SELECT 2')
+  expect(run).toHaveBeenCalledTimes(3)
 })
