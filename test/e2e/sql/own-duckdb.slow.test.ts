@@ -18,6 +18,7 @@ const PROGRAM = `
   console.log(JSON.stringify({ version: version(), count, result }))
 `
 
+const AS_JOB = { tuning: { shortPath: false } }
 const run = promisify(execFile)
 const cluster = useCluster(1, { workers: 1, tasks: 'processes' })
 let project
@@ -45,7 +46,7 @@ test('SQL is refused in a worker whose task has loaded another DuckDB, until the
     .parallelize([join(project.path, 'program.js')], 1)
     .map(path => process.getBuiltinModule('node:module').createRequire(path)('@duckdb/node-api').version())
   expect(await loaded.collect()).toEqual([`v${OTHER_VERSION}`])
-  await expect(mesh.sql('select 1 as a').collect()).rejects.toThrow(
+  await expect(mesh.sql('select 1 as a', AS_JOB).collect()).rejects.toThrow(
     /a task has loaded its own DuckDB .* restart the peers/,
   )
 
@@ -53,7 +54,7 @@ test('SQL is refused in a worker whose task has loaded another DuckDB, until the
   await peer.kill()
   await peer.start()
   const reconnected = await cluster().connect()
-  expect(await reconnected.sql('select 1 as a').collect()).toEqual([{ a: 1 }])
+  expect(await reconnected.sql('select 1 as a', AS_JOB).collect()).toEqual([{ a: 1 }])
 })
 
 test('SQL is refused in a program that has imported another DuckDB, and runs after the advised install', async () => {

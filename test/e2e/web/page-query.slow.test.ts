@@ -170,7 +170,7 @@ describe.runIf(hasBrowser)('a query in the web UI', () => {
     ['select $1', { values: [1] }],
     ['from mine', { tables: { mine: '/sales/*.csv' } }],
   ] as const)('cannot be opened in the editor if it needs its program: %s', async ([sql, options]) => {
-    await ui.mesh.sql(sql, options).collect()
+    await ui.mesh.sql(sql, { ...options, tuning: { shortPath: false } }).collect()
     const page = await ui.open('jobs')
     await page.getByRole('link', { name: sql }).click()
     await page.locator('.query-plan').waitFor()

@@ -128,9 +128,12 @@ async function useJobs(): Promise<void> {
   await run('cancel', String(slow))
   await run('job result', String(slow))
   await using mesh = await connect()
-  // Only the job of a query has `query` among its fields, and only a partitioned save has `merge`.
+  // Only a query has `query` among its fields, only a small one `small`, and only a partitioned save has `merge`.
   await mesh.fs.put('/outputs.csv', 'a\n1\n')
-  await mesh.sql("SELECT a FROM '/outputs.csv'").collect()
+  for (const shortPath of [false, true])
+    await mesh.sql("SELECT a FROM '/outputs.csv'", { tuning: { shortPath } }).collect()
+  // This reports the small query at once.
+  await mesh.jobs()
   const partitioned = await mesh
     .parallelize([{ a: 1, b: 2 }], 1)
     .detached()

@@ -24,8 +24,10 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
-async function idsOf(table: string, context: Pick<Mesh, 'sql'> = mesh): Promise<unknown[]> {
-  const rows = await context.sql(`select id from ${table} where id <> ${literal++} order by id`).collect()
+async function idsOf(table: string, context: Pick<Mesh, 'sql'> = mesh, tuning = {}): Promise<unknown[]> {
+  const rows = await context
+    .sql(`select id from ${table} where id <> ${literal++} order by id`, { tuning })
+    .collect()
   return rows.map(row => row['id'])
 }
 
@@ -80,24 +82,27 @@ test('tasks ask DuckDB once for the types of a data file', async () => {
   expect(typeOf).toHaveBeenCalledTimes(1)
 })
 
-test('short queries add no log entry until they are listed, and outlast a leader that stops', async () => {
+test('the jobs of short queries add no log entry until they are listed, and outlast a leader that stops', async () => {
   lower(JOB_LEADER, { shortQueryMs: 60_000, shortQueriesLingerMs: 60_000, flushTimeoutMs: 10_000 })
   const listed = async () =>
     (await mesh.jobs()).filter(
       ({ query, status }) => query?.text.includes('from listed') && status === 'done',
     )
-  await createAndRead('listed')
+  const runJob = () => idsOf('listed', mesh, { shortPath: false })
+  await mesh.execute('create table listed as select 1 as id')
+  await runJob()
+  await runJob()
   await expect.poll(listed).toHaveLength(2)
   using propose = vi.spyOn(MeshLog.prototype, 'proposeJob')
-  for (let index = 0; index < 3; index++) await idsOf('listed')
+  for (let index = 0; index < 3; index++) await runJob()
   await sleep(2 * JOB_LEADER.lingerMs)
   expect(propose).not.toHaveBeenCalled()
   await expect.poll(listed).toHaveLength(5)
 
-  await idsOf('listed')
+  await runJob()
   await sleep(JOB_LEADER.lingerMs)
   const { leader } = await mesh.status()
   await cluster.peers.find(({ id }) => id === leader)!.stop()
   await expect.poll(listed).toHaveLength(6)
-  expect(await idsOf('listed')).toEqual([1])
+  expect(await runJob()).toEqual([1])
 })

@@ -46,7 +46,7 @@ describe.each(['threads', 'processes'] as const)('with tasks in %s, a result abo
       expect(usedBytes()).toBeLessThan(8 * MIB)
     }
     await chunks.return()
-    expect(await limited.sql('select 1 as n').collect()).toEqual([{ n: 1 }])
+    expect(await limited.sql('select 1 as n', { tuning: { shortPath: false } }).collect()).toEqual([{ n: 1 }])
   })
 
   test.each(['csv', 'json', 'parquet'] as const)('arrives whole as %s', async format => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
-import { WAYS } from '../../support/sql/ways.ts'
+import { SHORT_PATH, WAYS } from '../../support/sql/ways.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 import { allowFallback } from '../../support/sql/fallbacks.ts'
@@ -103,8 +103,12 @@ test.for(SELECTS)('the result matches single-node DuckDB: %s', async sql => {
   // A subquery that refers to a grouping key does not bind after the grouping.
   if (sql.endsWith('where u.k = t.k) from t group by k')) allowFallback('do not stand on their own')
   const wanted = await judge.answer(sql)
-  for (const way of inRotation(['in place', 'by key'] as const, SELECTS.indexOf(sql))) {
-    const table = local.sql(sql, { tables: { t: '/t', u: '/u', v: '/v' }, tuning: WAYS[way], asText: true })
+  const ways = { ...WAYS, short: SHORT_PATH }
+  for (const way of [
+    'short',
+    ...inRotation(['in place', 'by key'] as const, SELECTS.indexOf(sql)),
+  ] as const) {
+    const table = local.sql(sql, { tables: { t: '/t', u: '/u', v: '/v' }, tuning: ways[way], asText: true })
     expect(difference(await answerOf(table), wanted, { isOrdered: false }), way).toBeUndefined()
   }
 })

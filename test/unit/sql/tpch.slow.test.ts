@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { ATTEMPT } from '../../../src/sql/query/short/limits.ts'
+import { lower } from '../../support/web/use-http-server.ts'
 import { frameOf } from '../../../scripts/bench/tpch/frames.ts'
 import { answerOf, difference, rowsDifference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, SCALE, smallTpch, tables } from '../../support/sql/small-tpch.ts'
-import { OVER_NETWORK, WAYS } from '../../support/sql/ways.ts'
+import { OVER_NETWORK, SHORT_PATH, WAYS } from '../../support/sql/ways.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 import { inRotation, runs } from '../../support/seeds.ts'
 
@@ -49,6 +51,14 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
 
   test('matches single-node DuckDB', async () => {
     for (const [way, tuning] of inRotation(ways, number)) await check(way, tuning)
+  })
+
+  test('matches it without a job', async () => {
+    const table = local.sql(sql, { tables, tuning: SHORT_PATH, asText: true })
+    using run = vi.spyOn(local.runner, 'run')
+    lower(ATTEMPT, { processorMs: Infinity, elapsedMs: Infinity })
+    expect(difference(await answerOf(table), await judge.answer(sql))).toBeUndefined()
+    expect(run).not.toHaveBeenCalled()
   })
 
   test.for(['by key'] as const)('as a DataFrame, matches it without a single-task step: %s', async way => {

@@ -18,6 +18,7 @@ const { signal } = new AbortController()
 let peers: InProcessMesh
 let mesh: Mesh
 let groups = 0
+const AS_JOB = { tuning: { shortPath: false } }
 
 beforeAll(async () => {
   peers = await InProcessMesh.start(1)
@@ -93,7 +94,7 @@ test('the last step reports its row count for every kind of action', async () =>
     () => Array.fromAsync(table.bytes('csv')),
     () => table.saveAsParquet('/by-shop', { partitionBy: ['shop'] }),
     () => table.saveAsTable('totals'),
-    () => mesh.sql(SUMS).take(10),
+    () => mesh.sql(SUMS, AS_JOB).take(10),
   ]) {
     const listed = newGroup()
     await action()
@@ -199,7 +200,7 @@ test('a query can be cancelled by its id, but only while it runs', async () => {
 test('long query text is truncated, and neither bound values nor URL secrets are stored', async () => {
   const listed = newGroup()
   const text = `select length($1)::integer as n -- https://user:hidden@example.invalid/a?key=hidden\n/* ${'x'.repeat(100_000)} */`
-  expect(await mesh.sql(text, { values: ['hidden'] }).collect()).toEqual([{ n: 6 }])
+  expect(await mesh.sql(text, { ...AS_JOB, values: ['hidden'] }).collect()).toEqual([{ n: 6 }])
   const query = (await listed('done'))[0]!
   expect(query.text).toContain('https://example.invalid/a…')
   expect([query.name.length, query.text.length]).toEqual([200, 16_000])
