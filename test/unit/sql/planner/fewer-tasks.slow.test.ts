@@ -71,11 +71,12 @@ describe('many groups on three peers', () => {
 
   test('are computed in slices if they exceed the memory of a task', async () => {
     using run = vi.spyOn(Database.prototype, 'run')
-    const mesh = createLocal({ files, memoryLimitBytes: 64 * 2 ** 20 })
+    const mesh = createLocal({ files, memoryLimitBytes: 96 * 2 ** 20 })
     mesh.registerTable('t', '/t.parquet')
-    const sql = top(`len(list(repeat(wide::varchar, 300))), id from t where permille < 50 group by id`)
+    // Each group has 8 MB, which DuckDB cannot spill.
+    const sql = top('len(list(repeat(id::varchar, 200))), permille from t where permille < 40 group by 2')
     const steps = await stepsOf(mesh, sql, { groupsByFilter: true, parts: 2, wholeBytes: 0 })
-    expect(steps[0]).toBe('2 t by id, without a shuffle')
+    expect(steps[0]).toBe('2 t by permille, without a shuffle')
     expect(run.mock.calls.some(([statement]) => statement.includes('>> 32'))).toBe(true)
   })
 })
