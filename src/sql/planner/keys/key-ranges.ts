@@ -20,6 +20,11 @@ export interface Range {
   max: bigint
 }
 
+type BoundedSplits = readonly (InputSplit & Range)[]
+
+/** By the splits of a table, which queries of one version share, and by column. Each rule and layout asks again. */
+const boundedOfColumns = new WeakMap<readonly InputSplit[], Map<string, BoundedSplits | undefined>>()
+
 /** Disjoint ranges of similar size that cover all values. Undefined unless the table is clustered by the key. */
 export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined {
   const bounded = boundedSplits(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
@@ -108,20 +113,20 @@ function splitsIn(key: ColumnOrigin, ranges: readonly Range[]): (InputSplit & Ra
 }
 
 /** Undefined unless every split has bounds of the key. */
-export function boundedSplits({
-  occurrence: { relation },
-  column,
-}: ColumnOrigin): (InputSplit & Range)[] | undefined {
+export function boundedSplits({ occurrence: { relation }, column }: ColumnOrigin): BoundedSplits | undefined {
   if (
     relation.kind !== 'stored' ||
     !hasIntegerBounds(column.type) ||
     relation.scan.constants.includes(column.name)
   )
     return undefined
-  const name = folded(column.name)
-  const bounded = relation.splits.flatMap(split => {
-    const bounds = split.bounds?.get(name)
-    return bounds === undefined ? [] : [{ ...split, ...bounds }]
+  const { splits } = relation
+  const known = boundedOfColumns.getOrInsertComputed(splits, () => new Map())
+  return known.getOrInsertComputed(folded(column.name), name => {
+    const bounded = splits.flatMap(split => {
+      const bounds = split.bounds?.get(name)
+      return bounds === undefined ? [] : [{ ...split, ...bounds }]
+    })
+    return bounded.length === splits.length ? bounded : undefined
   })
-  return bounded.length === relation.splits.length ? bounded : undefined
 }

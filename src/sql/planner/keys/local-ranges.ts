@@ -41,7 +41,10 @@ export function localInputsByRange(
   { parts, isTogether }: { parts: number; isTogether: boolean },
   workers: Workers,
 ): { inputs: Input[]; peers: string[] } | undefined {
-  const tables = keys.map(key => ({ key, splits: boundedSplits(key)!.sort((a, b) => Number(a.min - b.min)) }))
+  const tables = keys.map(key => ({
+    key,
+    splits: boundedSplits(key)!.toSorted((a, b) => Number(a.min - b.min)),
+  }))
   const [driving, ...followers] = tables
   const main = largest(tables, ({ key: { occurrence } }) => bytesOf(occurrence.relation, occurrence.columns))
   if (driving === undefined || main === undefined) return undefined

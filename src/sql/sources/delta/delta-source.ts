@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
@@ -43,6 +44,21 @@ const OPTIONS = ['filename', FRAME_ARGUMENTS.isFrame, 'union_by_name', 'hive_par
 const footers = new LRUCache<string, ParquetFooter>({
   maxSize: 100_000,
   sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+})
+
+/** The row groups of some files of a table. */
+interface FileGroups {
+  /** With their holders, which the splits repeat. */
+  found: readonly FoundFile[]
+  groups: RowGroups
+  splits: InputSplit[]
+  columnCount: number
+}
+
+/** By table, schema and number of files. The size is counted as for `footers`. */
+const fileGroups = new LRUCache<string, FileGroups>({
+  maxSize: 100_000,
+  sizeCalculation: ({ splits, columnCount }) => 1 + splits.length * columnCount,
 })
 
 interface DeltaTable {
@@ -145,6 +161,51 @@ async function relationOf(
   const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest, revision })
   const partitions = partitionFields(snapshot)
   const stored = snapshot.fields.filter(field => !partitions.includes(field))
+  const key = JSON.stringify([path, stored, mapping, found.length])
+  const known = fileGroups.get(key)
+  const isKnown = known?.found.every((file, index) => isDeepStrictEqual(file, found[index])) === true
+  const read = isKnown ? known : await groupsOf(table, stored, { live, found }, options)
+  fileGroups.set(key, read)
+  const { groups, splits } = read
+  const files = found.map((file, index) => ({
+    path: file.path,
+    fileId: file.fileId,
+    blocks: file.blocks,
+    reading: 0,
+    ...(file.deletionVector && { deletionVector: file.deletionVector }),
+    ...(file.onlyRows && { onlyRows: file.onlyRows }),
+    constants: filename === undefined ? live[index]!.values : [...live[index]!.values, file.path],
+  }))
+  return {
+    kind: 'stored',
+    columns,
+    splits,
+    warnings: [],
+    ...groups.sizes(columns),
+    statistics: (file, name) => fieldStatistics(fieldNamed(stored, name)!, live[file]!.add, {}),
+    scan: {
+      format: 'parquet',
+      encoding: 'utf-8',
+      paths: [path],
+      table: { path, id: snapshot.metadata.id, version, isLatest: isLatest && !table.isPinned },
+      ...(mapping && { mapping }),
+      ...(table.rowNumber !== undefined && { rowNumber: table.rowNumber }),
+      files,
+      readings: [{ names: [], options: [], headOptions: [] }],
+      constants: [...partitions.map(({ name }) => name), ...(filename === undefined ? [] : [filename])],
+      guessedWhole: [],
+    },
+  }
+}
+
+/** @param stored The fields that are not partition columns. */
+async function groupsOf(
+  { snapshot, isLatest, resolver }: DeltaTable,
+  stored: readonly Field[],
+  { live, found }: { live: readonly DataFile[]; found: readonly FoundFile[] },
+  options: AbortOptions,
+): Promise<FileGroups> {
+  const { mapping } = snapshot
   const columnsOf = (file: FoundFile, footer: ParquetFooter): TypedColumn[] => {
     const names = footer.names()
     const storedName = storedNames(file.path, footer.elements(), mapping)
@@ -178,35 +239,7 @@ async function relationOf(
       splits.push(...groups.add(file, index, footer, own, true))
     }
   }
-  const files = found.map((file, index) => ({
-    path: file.path,
-    fileId: file.fileId,
-    blocks: file.blocks,
-    reading: 0,
-    ...(file.deletionVector && { deletionVector: file.deletionVector }),
-    ...(file.onlyRows && { onlyRows: file.onlyRows }),
-    constants: filename === undefined ? live[index]!.values : [...live[index]!.values, file.path],
-  }))
-  return {
-    kind: 'stored',
-    columns,
-    splits,
-    warnings: [],
-    ...groups.sizes(columns),
-    statistics: (file, name) => fieldStatistics(fieldNamed(stored, name)!, live[file]!.add, {}),
-    scan: {
-      format: 'parquet',
-      encoding: 'utf-8',
-      paths: [path],
-      table: { path, id: snapshot.metadata.id, version, isLatest: isLatest && !table.isPinned },
-      ...(mapping && { mapping }),
-      ...(table.rowNumber !== undefined && { rowNumber: table.rowNumber }),
-      files,
-      readings: [{ names: [], options: [], headOptions: [] }],
-      constants: [...partitions.map(({ name }) => name), ...(filename === undefined ? [] : [filename])],
-      guessedWhole: [],
-    },
-  }
+  return { found, groups, splits, columnCount: stored.length }
 }
 
 /** The only split of a single-block file. */
