@@ -5,7 +5,7 @@ import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { castName } from '../../rows/types/duckdb-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier, literal } from '../duckdb/sql-text.ts'
+import { folded, identifier, literal } from '../duckdb/sql-text.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { columnNames, unnamedItems } from './names/column-names.ts'
 import { WrittenText } from './names/written-text.ts'
@@ -28,8 +28,8 @@ type Parsed =
 const BY_TEXT = { maxSize: 200_000, sizeCalculation: (_: unknown, sql: string) => sql.length + 1 }
 /** Parsed queries by their text. */
 const parsed = new LRUCache<string, ParsedText>(BY_TEXT)
-/** The statements of `declare` that have succeeded. */
-const validTables = new LRUCache<string, true>(BY_TEXT)
+/** The types that `declare` has given a column. */
+const validTypes = new LRUCache<string, true>(BY_TEXT)
 /** The results of `constantRows`, by their settings and queries. The size is counted in rows too. */
 const constants = new LRUCache<string, JS[][]>({
   ...BY_TEXT,
@@ -114,8 +114,10 @@ export class Binder {
     try {
       const marked = withReusedCtesMaterialized(query)
       // One statement does both, because each has a fixed cost of about half of either.
-      const [row] = await this.database.rows<[string, string]>(
-        `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${printing(marked)} AS printed)`,
+      const { expression, text } = printing(marked)
+      const [row] = await this.database.rowsFor<[string, string]>(
+        `SELECT printed, json_serialize_sql(printed) FROM (SELECT ${expression} AS printed)`,
+        text,
       )
       const [sql, json] = row!
       const reread = parsed.get(sql) ?? parsedText(sql, json)
@@ -184,7 +186,9 @@ export class Binder {
   /** Why a tree does not bind, or undefined if it does. It is faster than `describe`, as it does not verify the printed tree. */
   async failureOf(query: Query): Promise<string | undefined> {
     try {
-      await this.describeText(await this.#text(printing(query)))
+      const { expression, text } = printing(query)
+      const [row] = await this.database.rowsFor<[string]>(`SELECT ${expression}`, text)
+      await this.describeText(row![0])
       return undefined
     } catch (error) {
       if (error instanceof DuckError) return error.reason
@@ -200,11 +204,14 @@ export class Binder {
   }
 
   async declare(name: string, columns: readonly TypedColumn[]): Promise<void> {
-    const fields = columns.map(each => `${identifier(each.name)} ${castName(each.type)}`)
+    const types = columns.map(({ type }) => castName(type))
+    const fields = columns.map((each, at) => `${identifier(each.name)} ${types[at]}`)
     const sql = `CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`
-    if (validTables.get(sql)) this.database.runLater(sql)
+    const names = new Set(columns.map(each => folded(each.name)))
+    const hasValidNames = names.size > 0 && names.size === columns.length && !names.has('')
+    if (hasValidNames && types.every(type => validTypes.get(type))) this.database.runLater(sql)
     else await this.database.run(sql)
-    validTables.set(sql, true)
+    for (const type of types) validTypes.set(type, true)
     this.#declared.set(name, sql)
   }
 

@@ -12,18 +12,21 @@ interface Part {
   sql: string
 }
 
-/** The SQL expression that prints a tree. */
-export function printing(query: Query): string {
+const PRINTING = 'json_deserialize_sql($1::VARCHAR)'
+
+/** The SQL expression that prints a tree, and the text for its parameter. All but the deepest trees have the same expression. */
+export function printing(query: Query): { expression: string; text: string } {
   // This is a copy, so its parts can be replaced.
   const node = withFlatUnions(query)
-  if (levelsOf(node) <= LEVELS_MAX) return printingWhole(node)
+  if (levelsOf(node) <= LEVELS_MAX) return { expression: PRINTING, text: serialized(node) }
   const parts: Part[] = []
   for (const child of Object.values(node)) cutOut(child, parts)
   // A part has the placeholders of earlier ones.
-  return parts.reduceRight(
+  const expression = parts.reduceRight(
     (text, { placeholder, sql }) => `replace(${text}, ${literal(placeholder)}, ${sql})`,
-    printingWhole(node),
+    PRINTING,
   )
+  return { expression, text: serialized(node) }
 }
 
 function printingWhole(node: Query): string {

@@ -18,7 +18,8 @@ async function expectAsDuckDb(binder: Binder, sql: string): Promise<void> {
   const written = await binder.parseAsWritten(sql)
   expect(tree, sql).toEqual(await binder.parse(unknown))
   expect(written, sql).toEqual(await binder.parseAsWritten(unknown))
-  const printed = await binder.database.rows(`SELECT ${printing(withReusedCtesMaterialized(tree))}`)
+  const { expression, text } = printing(withReusedCtesMaterialized(tree))
+  const printed = await binder.database.rowsFor(`SELECT ${expression}`, text)
   expect([[await binder.print(tree)]]).toEqual(printed)
 }
 
@@ -66,11 +67,13 @@ test('DuckDB only runs a query of a kept shape, and does not bind it again', asy
   await query(1, 'n2', 0)
   using rows = vi.spyOn(Database.prototype, 'rows')
   using run = vi.spyOn(Database.prototype, 'run')
+  using prepared = vi.spyOn(Database.prototype, 'rowsFor')
   await local.execute('insert into t (id, tiny, name) values (300, 5, 1)')
   rows.mockClear()
   run.mockClear()
+  prepared.mockClear()
   expect([await query(20, 'n7', 7), await query(300, 'n7', 8)]).toEqual([[{ id: 7, run: 20 }], []])
-  const statements = [...rows.mock.calls, ...run.mock.calls].map(([sql]) => sql)
+  const statements = [...rows.mock.calls, ...run.mock.calls, ...prepared.mock.calls].map(([sql]) => sql)
   expect(statements.filter(sql => /json_serialize_sql|DESCRIBE|TEMP TABLE/.test(sql))).toEqual([])
 })
 
