@@ -114,6 +114,8 @@ export const JOB_LEADER = {
   inventoryBytesMax: 64 * 1024 * 1024,
   /** How long job starts, job ends and commands to forget jobs are batched. */
   lingerMs: 250,
+  /** How long the commands to forget a query's inner steps wait for that of its last. */
+  innerStepsLingerMs: 3_000,
   /** A query that succeeds within this time causes no log entry of its own. */
   shortQueryMs: 1_000,
   /** How long the records of such queries wait for an entry to share. */

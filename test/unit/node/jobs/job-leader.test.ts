@@ -233,6 +233,32 @@ test('an executor whose inventory exceeds the message head limit is still regist
   await vi.waitFor(() => expect(told.handed).toEqual([0]), WAIT)
 })
 
+test('an executor is told to forget the steps of a query together, and a step without successor after a while', async () => {
+  const told = executor('b', {})
+  leader = leaderOf(network.join('second'), ['b'])
+  await leader.executors.refresh()
+  vi.useRealTimers()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
+  const requester = { client: 'client', relay: 'relay', epoch: 0 }
+  const forgottenAfter = async (jobId: string, hasNext: true | undefined) => {
+    const query = { id: 's/q1', text: 'select 1', leadMs: 0, tasks: 1, hasNext }
+    const queryPlan = { text: query.text, steps: [], current: 0 }
+    void leader.submit(
+      { jobId, name: 'job', session: 's', planHash: 'h', requester, accepted: [], query, queryPlan },
+      PLAN,
+    )
+    await vi.advanceTimersByTimeAsync(0)
+    void leader.close(jobId)
+    await vi.advanceTimersByTimeAsync(2 * JOB_LEADER.lingerMs)
+    return told.forgotten.splice(0)
+  }
+  expect(await forgottenAfter('s/1', true)).toEqual([])
+  expect(await forgottenAfter('s/2', undefined)).toEqual(['s/1', 's/2'])
+  expect(await forgottenAfter('s/3', true)).toEqual([])
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.innerStepsLingerMs)
+  expect(told.forgotten).toEqual(['s/3'])
+})
+
 test('an inventory may take longer than its timeout, as long as bytes arrive', async () => {
   vi.useRealTimers()
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
