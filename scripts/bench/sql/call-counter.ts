@@ -13,8 +13,8 @@ type Callable = (...args: unknown[]) => unknown
 const PROBES: Record<string, string> = {
   'net/rpc/outbound-requests.ts': `countCalls(OutboundRequests.prototype, 'call', type => 'request ' + type)`,
   'net/rpc/frame-channel.ts': `countCalls(FrameChannel.prototype, 'note', type => 'message ' + type)`,
-  'sql/duckdb/database.ts': `for (const name of ['run', 'runInSteps', 'rows', 'typeOf', 'chunks'])
-    countCalls(Database.prototype, name, sql => 'statement ' + sql.split(' ', 1)[0])`,
+  'sql/duckdb/database.ts': `for (const name of ['run', 'runLater', 'runInSteps', 'rows', 'typeOf', 'chunks'])
+    if (name in Database.prototype) countCalls(Database.prototype, name, sql => 'statement ' + sql.split(' ', 1)[0])`,
 }
 
 const { renameSync, writeFileSync } = fs

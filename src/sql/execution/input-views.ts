@@ -85,8 +85,7 @@ export class InputViews {
    */
   async create(inBatches: boolean): Promise<StagedInput[]> {
     const inputs = await this.stage(inBatches)
-    const views = inputs.map(input => viewOf(input.name, input.sqlOf(input.files)))
-    if (views.length > 0) await this.#database.run(views.join(';'))
+    for (const input of inputs) this.#database.runLater(viewOf(input.name, input.sqlOf(input.files)))
     return inputs
   }
 
@@ -105,7 +104,7 @@ export class InputViews {
       inputs.push({ name, files: rows.files, sqlOf })
     }
     this.#isJsonChecked = true
-    if (this.#hasChecks()) await this.#database.run(`CREATE TEMP SEQUENCE IF NOT EXISTS ${SUSPECTS}`)
+    if (this.#hasChecks()) this.#database.runLater(`CREATE TEMP SEQUENCE IF NOT EXISTS ${SUSPECTS}`)
     return inputs
   }
 

@@ -46,7 +46,7 @@ export async function* runFragment(
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
     udfs = defineFunctions(database, functions)
-    if (parsed.traits.readsPartNumber) await database.run(`SET VARIABLE __part = ${host.partition}`)
+    if (parsed.traits.readsPartNumber) database.runLater(`SET VARIABLE __part = ${host.partition}`)
     const warnings = (parsed.output.kind === 'file' && parsed.output.warnings) || []
     await declareWarnings(warnings, database)
     const fragment = await upgradeFragment(parsed, database)

@@ -67,12 +67,12 @@ export class TaskProfile {
   }
 
   /** Profiles the statements from now on. It forgets the operators so far, whose rows a retry would count twice. */
-  async restart(): Promise<void> {
+  restart(): void {
     this.#sum = undefined
     if (this.#path !== undefined) return
     // The addon has no call that returns a profile, so it goes through a file.
     const path = (this.#path = `${this.#database.newPath()}.json`)
-    await this.#database.run(
+    this.#database.runLater(
       `CALL enable_profiling(format := 'json', save_location := ${literal(path)}, metrics := ${literalList(METRICS)})`,
     )
     // Lookups, such as the count before a shuffle, are not part of the user's query.

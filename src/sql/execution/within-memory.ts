@@ -81,8 +81,8 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
     let { sql } = fragment
     try {
       await configure(task, attempt, isTight)
-      if (isLong || isSplit) await keepVectorsSmall(database)
-      if (host.addProfile !== undefined) await task.profile.restart()
+      if (isLong || isSplit) keepVectorsSmall(database)
+      if (host.addProfile !== undefined) task.profile.restart()
       if (isSplit ? canSlice(fragment) : isAtRisk)
         sql = await computeInSlices(database, fragment, inputs, { sliceBytes, isSplit })
       for await (const elements of task.outputOf(sql, buffersFor(fragment, attempt, inputs))) {
@@ -122,9 +122,9 @@ async function configure(
 }
 
 /** Filters, joins and streamed results would otherwise collect small vectors. The settings end with the connection. */
-async function keepVectorsSmall(database: Database): Promise<void> {
+function keepVectorsSmall(database: Database): void {
   // With several threads and a buffer of one byte, DuckDB spins forever instead of returning ordered rows.
-  await database.run(`SET enable_caching_operators = false; SET streaming_buffer_size = '16B'`)
+  database.runLater(`SET enable_caching_operators = false; SET streaming_buffer_size = '16B'`)
 }
 
 /** Undefined if DuckDB's defaults will do. */

@@ -42,7 +42,7 @@ test.for(['double', 'float'])('the maximum of a %s column without NaN is a numbe
 })
 
 test('small files are concatenated into one input even if the query sets can_have_nan', async () => {
-  using run = vi.spyOn(Database.prototype, 'run')
+  using run = vi.spyOn(Database.prototype, 'runLater')
   expect(await mesh.sql(`from read_parquet('/t', can_have_nan = true) where d > 5`).count()).toBe(2)
   expect(run.mock.calls.join().match(/\.data'/g)).toHaveLength(1)
 })

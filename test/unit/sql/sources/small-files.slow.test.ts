@@ -17,7 +17,7 @@ async function outcomeOf(given: Files, sql: string, tuning = {}) {
     ? Object.fromEntries(given.map((content, index) => [`/t/${String(index).padStart(4, '0')}`, content]))
     : given
   const warnings: string[] = []
-  using run = vi.spyOn(Database.prototype, 'run')
+  using run = vi.spyOn(Database.prototype, 'runLater')
   const result = await createLocal({ files, onWarning: text => warnings.push(text) })
     .sql(sql, { tuning, asText: true })
     .collect()
