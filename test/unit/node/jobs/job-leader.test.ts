@@ -242,7 +242,7 @@ test('an executor is told to forget the steps of a query together, and a step wi
   const requester = { client: 'client', relay: 'relay', epoch: 0 }
   const forgottenAfter = async (jobId: string, hasNext: true | undefined) => {
     const query = { id: 's/q1', text: 'select 1', leadMs: 0, tasks: 1, hasNext }
-    const queryPlan = { text: query.text, steps: [], current: 0 }
+    const queryPlan = { text: query.text, steps: [] }
     void leader.submit(
       { jobId, name: 'job', session: 's', planHash: 'h', requester, accepted: [], query, queryPlan },
       PLAN,
