@@ -7,6 +7,7 @@ import type { PeerStatus } from '../../../src/node/control.ts'
 import type { QueryStep } from '../../../src/rdd/plan/query-trace.ts'
 import { settle } from '../network/settle.ts'
 import { NO_REUSE } from '../releases/job.ts'
+import { tasksOf } from '../support/tasks-of.ts'
 import { answerOf, type Answer } from '../tpch/judge.ts'
 import { serve } from './host-process.ts'
 import { programOf, type ProgramName } from './programs.ts'
@@ -22,6 +23,7 @@ export type Request =
   | { kind: 'warm up'; workers: number }
   | { kind: 'has'; path: string }
   | { kind: 'plan of job'; jobId: string }
+  | { kind: 'tasks'; jobIds: string[] }
   | { kind: 'upload'; file: string; path: string }
   | { kind: 'create table'; file: string; table: string }
   | ({ kind: 'query' | 'dry run' | 'explain' } & Query)
@@ -122,6 +124,8 @@ async function perform(request: Request): Promise<Pick<Reply, 'rows' | 'plan' | 
       return { value: await has(request.path) }
     case 'plan of job':
       return { plan: await planOf(request.jobId) }
+    case 'tasks':
+      return { value: await tasksOf(mesh, ({ jobId }) => request.jobIds.includes(jobId)) }
     case 'upload':
       return void (await mesh.fs.upload(request.file, request.path))
     case 'create table':

@@ -37,6 +37,8 @@ export interface Measurement extends Reply {
   availableMs: number
   /** By all hosts, with the headers of packets. */
   sentBytes: number
+  /** Of all its jobs, without repeated attempts. */
+  tasks: number
 }
 
 /** A mesh of one build in a lab of its own. Its client is a process of that build too, because the client plans queries. */
@@ -119,8 +121,10 @@ export class Contender implements Disposable {
     this.setQuotas(true)
     const reply = await work().finally(() => this.setQuotas(false))
     const after = this.#counters()
+    const { value: tasks } = await this.ask({ kind: 'tasks', jobIds: reply.steps.map(({ jobId }) => jobId) })
     return {
       ...reply,
+      tasks: Number(tasks),
       tookMs: reply.tookMs / slowdown,
       steps: reply.steps.map(({ startMs, endMs, ...step }) => ({
         ...step,

@@ -7,7 +7,7 @@ import type { DataOptions } from './inputs.ts'
 
 /** These queries of TPC-H run unmeasured on new meshes, as far as their tables are loaded. */
 const WARM_UP = [1, 3, 5, 13]
-const WIDTHS = [30, 26, 9, 8, 5, 5, 9, 9]
+const WIDTHS = [30, 26, 9, 8, 5, 5, 9, 9, 6]
 
 export interface ContestOptions {
   /** Prints when each step ran. */
@@ -23,7 +23,10 @@ export interface Result {
   costs: Cost[]
 }
 
-export type Cost = Pick<Measurement, 'tookMs' | 'processorMs' | 'clientMs' | 'availableMs' | 'sentBytes'>
+export type Cost = Pick<
+  Measurement,
+  'tookMs' | 'processorMs' | 'clientMs' | 'availableMs' | 'sentBytes' | 'tasks'
+>
 
 /** Loads what the jobs need. */
 export async function prepare(contenders: readonly Contender[], jobs: readonly Job[]): Promise<void> {
@@ -57,7 +60,7 @@ export async function contest(
   options: ContestOptions = {},
 ): Promise<Result[]> {
   console.log()
-  printRow([title, '', 'elapsed', 'speedup', 'work', 'busy', 'client', 'sent'])
+  printRow([title, '', 'elapsed', 'speedup', 'work', 'busy', 'client', 'sent', 'tasks'])
   const results: Result[] = []
   const differing: string[] = []
   for (const [index, job] of jobs.entries()) {
@@ -108,6 +111,7 @@ export function totalsOf(results: readonly Result[]): Result[] {
         clientMs: sum('clientMs'),
         availableMs: sum('availableMs'),
         sentBytes: sum('sentBytes'),
+        tasks: sum('tasks'),
       }
     })
     return [{ name: `${group}/total`, costs }]
@@ -125,7 +129,7 @@ export function faultOf(given: Measurement, wanted: Measurement): string | undef
 
 function printResult(contenders: readonly Contender[], { name, costs }: Result): void {
   const base = costs[0]!
-  for (const [at, { tookMs, processorMs, clientMs, availableMs, sentBytes }] of costs.entries()) {
+  for (const [at, { tookMs, processorMs, clientMs, availableMs, sentBytes, tasks }] of costs.entries()) {
     const isCounted = processorMs > 0
     printRow([
       at === 0 ? name : '',
@@ -136,6 +140,7 @@ function printResult(contenders: readonly Contender[], { name, costs }: Result):
       isCounted ? `${Math.round((100 * processorMs) / availableMs)} %` : '',
       isCounted ? ms(clientMs) : '',
       `${(sentBytes / 1e6).toFixed(1)} MB`,
+      String(tasks),
     ])
   }
 }

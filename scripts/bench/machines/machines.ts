@@ -12,6 +12,7 @@
  * - The work is the processor time of the several machines, divided by that of the one. Clients are shown apart.
  * - Busy is the machines' processor time, as a part of what their quotas allowed.
  * - Sent is what the switch has counted from all hosts.
+ * - Tasks are those of all its jobs. Unlike the times, their number does not depend on the computer.
  *
  * Peers cache fetched columns, so the jobs keep their order and run once each, after four unmeasured queries. The two
  * controls exchange no data, and show the method's ceiling: the machines share processor caches, and an idle peer's timers

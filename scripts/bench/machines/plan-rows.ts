@@ -75,10 +75,11 @@ export async function planRows(figures: Figures, options: PlanRowsOptions): Prom
   }
 }
 
-/** A query's last job knows all of its steps. */
+/** A query's last job knows all of its steps. A small query has none. */
 async function countsOfRun(contender: Contender, { steps, sentBytes }: Measurement): Promise<Counts> {
-  const { plan } = await contender.ask({ kind: 'plan of job', jobId: steps.at(-1)!.jobId })
-  return { ...countsOf(plan!), sentBytes }
+  const last = steps.at(-1)
+  const reply = last && (await contender.ask({ kind: 'plan of job', jobId: last.jobId }))
+  return { ...countsOf(reply?.plan ?? []), sentBytes }
 }
 
 export function countsOf(plan: readonly QueryStep[]): PlanCounts {

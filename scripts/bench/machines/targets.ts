@@ -1,14 +1,13 @@
+import { counted } from '../../../src/base/units.ts'
 import { ms, type Figures } from '../figures.ts'
 import { RATIO_MAX } from '../releases/verdict.ts'
-import { addCount, groupOf, totalsOf, type Result } from './contest.ts'
+import { addCount, groupOf, totalsOf, type Cost, type Result } from './contest.ts'
 
 /** The speedups that eight machines should reach against one of the previous release, by TPC-H's scale factor. */
 const TARGETS: Record<number, Record<string, number>> = {
-  4: { 'tpch/total': 2.4, 'tpch/worst': 1.3, 'sql/window': 2, 'rdd/sort': 2.8, 'rdd/rounds': 3 },
+  4: { 'tpch/total': 2.5, 'tpch/worst': 0.8, 'sql/window': 2, 'rdd/sort': 2.8, 'rdd/rounds': 3 },
   16: { 'tpch/total': 3.3, 'tpch/worst': 1.7 },
 }
-/** Below this scale factor, the worst query is sought among those that take one machine this long. */
-const WORST = { allFromScale: 16, tookMsMin: 2_000 } as const
 /** How much faster than as many machines of the previous release these should be. */
 const GAINS: Record<string, number> = { 'tpcds/total': 1.3, 'analytics/total': 1.3 }
 
@@ -30,9 +29,8 @@ export function addSpeedups(
     addRatio(figures, `${title}, ${key}: speedup`, result, ONE, atLeast, note)
   }
   for (const result of summaries(results)) add(result.name, result)
-  const tookMsMin = scale >= WORST.allFromScale ? 0 : WORST.tookMsMin
   const [worst] = results
-    .filter(result => groupOf(result) === 'tpch' && result.costs[ONE]!.tookMs >= tookMsMin)
+    .filter(result => groupOf(result) === 'tpch')
     .sort((a, b) => ratioOf(a, ONE) - ratioOf(b, ONE))
   if (worst !== undefined) add('tpch/worst', worst, ` in ${worst.name}`)
 }
@@ -81,10 +79,11 @@ export function addRatio(
   atLeast?: number,
   note = '',
 ): void {
+  const shown = ({ tookMs, tasks }: Cost): string => `${ms(tookMs)} with ${counted(tasks, 'task')}`
   figures.add({
     name,
-    value: ms(result.costs[SEVERAL]!.tookMs) + note,
-    against: ms(result.costs[rival]!.tookMs),
+    value: shown(result.costs[SEVERAL]!) + note,
+    against: shown(result.costs[rival]!),
     score: ratioOf(result, rival),
     ...(atLeast !== undefined && { target: { atLeast } }),
   })

@@ -1,4 +1,5 @@
 import { Client, Query } from 'pg'
+import type { Dialect } from '../../../src/postgres/config.ts'
 import type { BenchMesh } from '../bench-mesh.ts'
 
 interface Connection extends AsyncDisposable {
@@ -6,10 +7,10 @@ interface Connection extends AsyncDisposable {
   count(sql: string, values?: unknown[]): Promise<number>
 }
 
-/** The address of the first peer's listener, with its password. */
-export async function urlOf(bench: BenchMesh): Promise<string> {
+/** The address of a peer's listener, with its password. */
+export async function urlOf(bench: BenchMesh, dialect: Dialect = 'shoal', peer = 0): Promise<string> {
   return JSON.parse(
-    await bench.command('postgres', 'url', '--dialect', 'shoal', '--json', '--peer', bench.peers[0]!.name),
+    await bench.command('postgres', 'url', '--dialect', dialect, '--json', '--peer', bench.peers[peer]!.name),
   ).url
 }
 

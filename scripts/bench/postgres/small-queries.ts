@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { humanBytes } from '../../../src/base/units.ts'
+import { counted, humanBytes } from '../../../src/base/units.ts'
+import { DATABASES } from '../../../src/postgres/config.ts'
 import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 import { BenchMesh, residentBytes, withWorkers } from '../bench-mesh.ts'
 import { median, ms, timeMs, type Figures } from '../figures.ts'
 import { onRelease, RELEASE_NAME, sidesOf, type Side } from '../releases/previous-release.ts'
 import { SqlClient } from '../releases/sql-client.ts'
+import { tasksOf } from '../support/tasks-of.ts'
 import { Judge } from '../tpch/judge.ts'
 import { connect, urlOf } from './connection.ts'
 import { createTables, SHOPS, SMALL_QUERIES } from './dashboard.ts'
@@ -14,7 +16,7 @@ const WARM_RUNS = 30
 const MEMORY_SAMPLES = 10
 const CONNECTIONS = 2
 
-/** Elapsed time through node-postgres without the result cache, against one DuckDB on the same files. */
+/** Elapsed time in the library and through node-postgres without the result cache, against one DuckDB on the same files. */
 export async function smallQueries(figures: Figures): Promise<void> {
   await using bench = await BenchMesh.start({ peers: 3, workers: 1, postgres: true, resultCache: false })
   await createTables(bench.mesh)
@@ -24,24 +26,53 @@ export async function smallQueries(figures: Figures): Promise<void> {
     await bench.mesh.fs.downloadTree(`/tables/${table}`, folder)
     await judge.run(`create view ${table} as from ${literal(join(folder, 'data-*/*.parquet'))}`)
   }
-  await using connection = await connect(await urlOf(bench))
-  const total = { ours: 0, theirs: 0 }
-  for (const [name, query] of Object.entries(SMALL_QUERIES)) {
-    const times = await alternated((side, run) =>
-      side === 'ours' ? connection.count(query(run)) : judge.run(query(run)),
-    )
-    assert.equal(await connection.count(query(0)), (await judge.rows(query(0))).length)
-    figures.add({ name: `${name}: first / warm`, value: shown(times.ours), against: shown(times.theirs) })
-    total.ours += warm(times.ours)
-    total.theirs += warm(times.theirs)
+  await firstQueries(figures, bench)
+  await using own = await connect(await urlOf(bench, 'shoal'))
+  await using translated = await connect(await urlOf(bench, 'postgres'))
+  const ways: Record<string, (sql: string) => Promise<number>> = {
+    'the library': async sql => (await bench.mesh.sql(sql).collect()).length,
+    [DATABASES.shoal]: sql => own.count(sql),
+    [DATABASES.postgres]: sql => translated.count(sql),
   }
-  figures.add({
-    name: 'the five together, against DuckDB',
-    value: ms(total.ours),
-    against: ms(total.theirs),
-    score: total.ours / total.theirs,
-    target: { atMost: 3 },
-  })
+  for (const [way, count] of Object.entries(ways)) {
+    const total = { ours: 0, theirs: 0 }
+    for (const [name, query] of Object.entries(SMALL_QUERIES)) {
+      const earlier = new Set((await bench.mesh.jobs()).map(({ jobId }) => jobId))
+      const times = await alternated((side, run) =>
+        side === 'ours' ? count(query(run)) : judge.run(query(run)),
+      )
+      const tasks = await tasksOf(bench.mesh, ({ jobId }) => !earlier.has(jobId))
+      assert.equal(await count(query(0)), (await judge.rows(query(0))).length)
+      figures.add({
+        name: `${way}, ${name}: first / warm`,
+        value: `${shown(times.ours)}, ${counted(tasks, 'task')} in ${times.ours.length} runs`,
+        against: shown(times.theirs),
+      })
+      total.ours += warm(times.ours)
+      total.theirs += warm(times.theirs)
+    }
+    figures.add({
+      name: `${way}, the five together, against DuckDB`,
+      value: ms(total.ours),
+      against: ms(total.theirs),
+      score: total.ours / total.theirs,
+      target: { atMost: 3 },
+    })
+  }
+}
+
+/** Each dialect has a peer of its own, whose listener has not had a query yet. */
+async function firstQueries(figures: Figures, bench: BenchMesh): Promise<void> {
+  for (const [peer, dialect] of (['shoal', 'postgres'] as const).entries()) {
+    await using connection = await connect(await urlOf(bench, dialect, peer))
+    const tookMs = await timeMs(() => connection.count(SMALL_QUERIES['distinct values'](WARM_RUNS + 1)))
+    figures.add({
+      name: `${DATABASES[dialect]}, the first query of a listener`,
+      value: ms(tookMs),
+      score: tookMs,
+      target: { atMost: 250 },
+    })
+  }
 }
 
 /** Elapsed time of a program's query of a small table, against the previous release. */
