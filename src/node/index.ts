@@ -5,7 +5,7 @@
  * Read first: `peer/peer.ts` (start-up and shutdown), `client/mesh.ts` (the API that programs use) and
  * `jobs/leader/job-leader.ts` (how the leader runs jobs).
  */
-export { viewJob } from '../rdd/client.ts'
+export { declareNoProgram, viewJob } from '../rdd/client.ts'
 export { previewOf } from '../sql/client.ts'
 export type { JobEvent, JobView } from '../rdd/client.ts'
 export type { Preview, StreamStatus } from '../sql/client.ts'

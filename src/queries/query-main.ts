@@ -1,7 +1,7 @@
 import { flushCompileCache } from 'node:module'
 import { raceAbort, ShoalError, toWire, withDeadline, type WireError } from '../base/index.ts'
 import { watchThisProcess } from '../node/child-processes.ts'
-import { previewOf } from '../node/index.ts'
+import { declareNoProgram, previewOf } from '../node/index.ts'
 import { shortened } from '../node/shorten-error.ts'
 import { SQL_API } from './config.ts'
 import type { Assignment, FromQueryProcess, Query, ToQueryProcess } from './messages.ts'
@@ -14,6 +14,13 @@ import { QueryScope } from './query-scope.ts'
  * Entry of a query process: a client of the mesh that parses and plans the queries of a peer's servers. Its argument is its memory
  * limit in bytes. Each request gets a new session, so nothing of one request is visible to the next.
  */
+
+interface AnswerModule {
+  answer(request: unknown, scope: QueryScope): Chunks
+}
+
+/** By URL. Even for a loaded module, `import()` costs as much as a message to the peer. */
+const modules = new Map<string, AnswerModule>()
 
 class QueryRun {
   readonly #cancelled = new AbortController()
@@ -81,7 +88,11 @@ class QueryRun {
     const question = this.#question
     const scope = this.#scope
     const { signal } = scope
-    if (question.kind === 'module') return (await import(question.url)).answer(question.request, scope)
+    if (question.kind === 'module') {
+      const { url, request } = question
+      if (!modules.has(url)) modules.set(url, await import(url))
+      return modules.get(url)!.answer(request, scope)
+    }
     if (question.kind === 'tables')
       return [JSON.stringify(await listStoredTables(await scope.attach(), signal))]
     if (question.kind === 'preview')
@@ -142,6 +153,7 @@ function send(message: FromQueryProcess): void {
 }
 
 watchThisProcess(Number(process.argv[2]))
+declareNoProgram()
 
 let current: QueryRun | undefined
 process.on('message', (message: ToQueryProcess) => {

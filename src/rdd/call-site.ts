@@ -13,6 +13,13 @@ const OWN_COMMAND = fileURLToPath(new URL('../../bin/', import.meta.url))
 /** Frames in packages, such as an argument parser that calls the user's code, are noise. */
 const PACKAGES = `${sep}node_modules${sep}`
 
+let hasProgram = true
+
+/** For a process that runs only Shoal's own code. No frame there is a user's, so no stack needs to be read. */
+export function declareNoProgram(): void {
+  hasProgram = false
+}
+
 /** Where the user called an operator, "job.ts:12": the nearest stack frame outside Shoal. A few microseconds. */
 export function callSite(): string | undefined {
   for (const frame of callersFrames(NEAR_FRAMES)) {
@@ -41,6 +48,7 @@ const SITE_CHARS_MAX = 100
  * @param mayBeIndirect Other functions may be between the two.
  */
 export function isCalledByShoal({ mayBeIndirect }: { mayBeIndirect: boolean }): boolean {
+  if (!hasProgram) return true
   // Built-in functions, such as Array.map, have no line.
   const [_own, _asking, ...callers] = getCallSites(FRAMES_MAX, { sourceMap: false }).filter(
     ({ lineNumber }) => lineNumber > 0,
@@ -76,6 +84,7 @@ const NEAR_FRAMES = 12
 const FRAMES_MAX = 50
 
 function callersFrames(limit = FRAMES_MAX): string[] {
+  if (!hasProgram) return []
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = limit
   const caller = new Error('caller')

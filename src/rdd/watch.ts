@@ -1,5 +1,5 @@
 /** The entry point for tools that observe jobs but run none: job events, their views and related messages. */
-export { useCallerStacks } from './call-site.ts'
+export { declareNoProgram, useCallerStacks } from './call-site.ts'
 export { JOB_EVENTS, QUERIES } from './config.ts'
 export { detachedDirectory, finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'
 export {

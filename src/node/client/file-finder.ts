@@ -12,6 +12,8 @@ const MIB = 2 ** 20
 const REPLY_BYTES_MAX = 500 * MIB
 /** Longer than the mesh needs to find a new leader. */
 const TIMEOUT_MS = 30_000
+/** Bounds the number of a cache's entries. With `max`, each new client would allocate arrays of that length. */
+const ENTRY_SIZE = 1_000
 
 /**
  * Resolves a path or pattern to its files for `MeshFiles`, with one request to the attached peer. The list is always
@@ -22,15 +24,13 @@ export class FileFinder {
   readonly #access: Pick<MeshAccess, 'callAttached'>
   /** Keyed by search, and sized by the number of files. */
   readonly #earlier = new LRUCache<string, { version: string; packed: boolean[] }>({
-    max: 1_000,
     maxSize: 1_000_000,
-    sizeCalculation: ({ packed }) => packed.length + 1,
+    sizeCalculation: ({ packed }) => packed.length + ENTRY_SIZE,
   })
   /** Keyed by file version. */
   readonly #samples = new LRUCache<string, Sample>({
-    max: 10_000,
     maxSize: 16 * MIB,
-    sizeCalculation: ({ head, tail }) => head.length + tail.length + 1,
+    sizeCalculation: ({ head, tail }) => head.length + tail.length + ENTRY_SIZE,
   })
 
   constructor(files: FileClient, access: Pick<MeshAccess, 'callAttached'>) {
