@@ -56,6 +56,8 @@ export const POSTGRES = {
   analyzerStartMs: 60_000,
   /** How long it may take for one query; then that query fails, and the next one starts a new analyzer. */
   analysisMs: 10_000,
+  /** Characters of the translations that each query process keeps. The least recently used leave first. */
+  translationCacheChars: 4 * 2 ** 20,
   /** Distinct tables, views and WITH queries that a query in PostgreSQL's dialect reads. */
   queryTablesMax: 500,
 } as const

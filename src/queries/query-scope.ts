@@ -59,6 +59,10 @@ export class QueryScope {
     this.#send = send
   }
 
+  get readerName(): string | undefined {
+    return this.#query.reader?.name
+  }
+
   get isReader(): boolean {
     return this.#query.reader !== undefined
   }

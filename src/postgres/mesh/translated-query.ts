@@ -1,4 +1,6 @@
+import { hash } from 'node:crypto'
 import { serialize } from 'node:v8'
+import { LRUCache } from 'lru-cache'
 import { ShoalError } from '../../base/index.ts'
 import type { QueryScope } from '../../queries/query-scope.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
@@ -15,6 +17,12 @@ import { HEADER_BYTES, utf8 } from '../wire/encoding.ts'
 import type { StartedQuery } from './result-rows.ts'
 
 const PLAN: Field = { name: 'QUERY PLAN', oid: SCALARS.text.oid, modifier: -1 }
+
+/** The analyzer's answers, as JSON. Users share none, so that none can learn from the timing what another has asked. */
+const translations = new LRUCache<string, string>({
+  maxSize: POSTGRES.translationCacheChars,
+  sizeCalculation: (json, key) => json.length + key.length,
+})
 
 /** Like `MeshQuery`, for PostgreSQL's dialect: it looks up the tables, has the peer's analyzer translate the text, and runs that. */
 export class TranslatedQuery {
@@ -88,7 +96,8 @@ export class TranslatedQuery {
   async #translate(resolved: ResolvedTables, start: number): Promise<Translation> {
     const { query, parameters, binding, inputZones } = this.#request
     const values = binding?.values
-    if (values !== undefined && mayHaveRelativeTime(this.#tokens, values)) this.#scope.forbidCaching()
+    const isTimeless = values === undefined || !mayHaveRelativeTime(this.#tokens, values)
+    if (!isTimeless) this.#scope.forbidCaching()
     const tables = Array.from(resolved.columns, ([name, columns]) => ({ name, columns }))
     // The analyzer reuses the declarations of an equal list.
     tables.sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -99,9 +108,16 @@ export class TranslatedQuery {
       inputZones,
       tables,
     }
-    const answer = await this.#scope.askPeer(serialize(question))
+    const bytes = serialize(question)
+    const key = JSON.stringify([this.#scope.readerName, hash('sha256', bytes)])
+    const known = translations.get(key)
+    if (known !== undefined) return JSON.parse(known)
+    const answer = await this.#scope.askPeer(bytes)
     const json = utf8(answer.subarray(HEADER_BYTES))
-    if (answer[0] === ANSWER.head.charCodeAt(0)) return JSON.parse(json)
+    if (answer[0] === ANSWER.head.charCodeAt(0)) {
+      if (isTimeless) translations.set(key, json)
+      return JSON.parse(json)
+    }
     const fields: ErrorFields = JSON.parse(json)
     // Only now is it clear that a table that cannot be read is needed: a WITH query may have had its name.
     if (fields.sqlstate === SQLSTATE.unknownTable && resolved.errors.size > 0)

@@ -138,7 +138,7 @@ describe('in shoal_pg', () => {
     await expect(values('explain (format json) select 1')).rejects.toThrow('options of EXPLAIN')
   })
 
-  test('a cached result needs no analysis, and one with a relative time is not cached', async () => {
+  test('a repeated query needs no analysis, unless it has a relative time', async () => {
     using ask = vi.spyOn(AnalyzerQueue.prototype, 'ask')
     const { values } = await connect()
     for (const [sql, given, analyses] of [
@@ -146,13 +146,31 @@ describe('in shoal_pg', () => {
       ['select 10 / qty from orders', [], 1],
       [`select 'now'::timestamptz is null`, [], 2],
       ['select $1::date is null', ['Today'], 2],
-      ['select random() < 2', [], 2],
+      ['select random() < 2', [], 1],
     ]) {
       ask.mockClear()
       await values(sql, given)
       await values(sql, given)
       expect(ask.mock.calls.length, sql).toBe(analyses)
     }
+  })
+
+  test('a translation outlasts a commit, but no change of columns, and serves no other user', async () => {
+    await execute('create table growing as select 7 as n')
+    await server.addReader('other', 'right', ['growing'])
+    const [own, other] = [await connect(), await connectTo(server.url('other', 'right'), 'shoal_pg')]
+    using ask = vi.spyOn(AnalyzerQueue.prototype, 'ask')
+    const answer = async ({ values } = own) => [
+      ...(await values('select max(n) / 2 from growing')),
+      ask.mock.calls.length,
+    ]
+    expect(await answer()).toEqual(['3', 1])
+    await execute('insert into growing values (9)')
+    expect(await answer()).toEqual(['4', 1])
+    expect(await answer(other)).toEqual(['4', 2])
+    await execute('create or replace table growing as select 9::double as n')
+    expect(await answer()).toEqual(['4.5', 3])
+    expect(await own.values('select random()')).not.toEqual(await own.values('select random()'))
   })
 
   test('a query reads the versions whose columns were analyzed', async () => {
