@@ -31,7 +31,7 @@ await page.goto(`${url}sql?${new URLSearchParams({ q: QUERY, token }).toString()
 await page.getByText('from airports', { exact: true }).waitFor()
 await page.getByRole('button', { name: 'Run', exact: true }).click()
 await page.getByRole('status').getByText('6 rows').waitFor()
-await page.getByRole('link', { name: 'Plan and tasks' }).waitFor()
+await page.getByRole('link', { name: /Plan and tasks|Details/ }).waitFor()
 // The footer has the mesh's id.
 const footer = await page.locator('footer').boundingBox()
 await page.screenshot({ path: PICTURE, clip: { x: 0, y: 0, width: WIDTH, height: footer!.y } })
