@@ -10,6 +10,7 @@ import { endOf, runOf } from '../../support/cli/submit-project.ts'
 import { SPANNING_SUMS, startSpanningJob, upgradeDuringSql } from '../../support/releases/client-programs.ts'
 import { describeRecordedMesh } from '../../support/releases/recorded-mesh.ts'
 import { RollingUpgrade, UPGRADE_TEST_MS } from '../../support/releases/rolling-upgrade.ts'
+import { startSmallQueries } from '../../support/releases/small-query-load.ts'
 import { PREVIOUS, restart, run, UP, useReleases } from '../../support/releases/use-releases.ts'
 import { runs } from '../../support/seeds.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -114,11 +115,13 @@ test(
     const [first, second, last] = upgrade.order
 
     await feedStream(client, first)
-    await upgradeDuringSql(mesh, first, old)
+    await upgradeDuringSql(mesh, first, old, '--postgres')
     await expectStreamed(client, streamId, 'old-leader')
     // Only the upgraded peer can run what an upgraded peer or client plans.
     const tuning = { wholeBytes: 0, mergeRows: 0, parts: 3 }
     expect(await client.sql('select distinct name from streamed', { tuning }).count()).toBe(3)
+    await using smallQueries = await startSmallQueries(mesh, client, first)
+    expect(await smallQueries.paths()).toEqual(['job', 'job'])
 
     await feedStream(client, second)
     await restart(mesh, second, PROGRAM)
@@ -126,13 +129,16 @@ test(
     await expectPlannedByUpgradedPeer(mesh, client, old)
     await upgrade.transferLeadership()
     await expectStreamed(client, streamId, 'new-leader')
+    expect(await smallQueries.paths()).toEqual(['job', 'job'])
 
     await feedStream(client, last)
     await upgradeDuringSql(mesh, last, old)
     await expectStreamed(client, streamId, 'upgraded')
+    await expect.poll(() => smallQueries.paths(), { timeout: 120_000 }).toEqual(['short', 'short'])
     const replacement = await run(PROGRAM, mesh, 'submit', 'stream.mjs', '--replace')
     await expectStreamed(client, replacement.trim(), 'replaced')
     await load[Symbol.asyncDispose]()
+    await smallQueries[Symbol.asyncDispose]()
 
     const { peers } = await client.report()
     expect(peers.map(({ vitals }) => vitals?.version)).toEqual([VERSION, VERSION, VERSION])

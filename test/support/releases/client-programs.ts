@@ -38,8 +38,13 @@ export async function startSpanningJob(mesh: CliMesh, client: Mesh, program: str
   return { job, release: () => writeFile(releaseFile, '') }
 }
 
-/** Upgrades a peer while a released client is in the midst of a SQL shuffle and a MERGE. */
-export async function upgradeDuringSql(mesh: CliMesh, name: string, program: string): Promise<void> {
+/** Upgrades a peer while a released client is in the midst of a SQL shuffle and a MERGE. @param flags For the upgraded peer. */
+export async function upgradeDuringSql(
+  mesh: CliMesh,
+  name: string,
+  program: string,
+  ...flags: string[]
+): Promise<void> {
   const folder = join(mesh.cwd, `held-${name}`)
   await mkdir(folder)
   const otherPeer = name === 'p1' ? 'p2' : 'p1'
@@ -54,7 +59,7 @@ export async function upgradeDuringSql(mesh: CliMesh, name: string, program: str
       return true
     }
     await waitFor('a task of the join and one of the MERGE', expectHeld, 180_000)
-    await restart(mesh, name, PROGRAM)
+    await restart(mesh, name, PROGRAM, ...flags)
     await writeFile(join(folder, 'released'), '')
     const ran = await command.ended
     expect(ran, ran.stderr).toMatchObject({ code: 0, stdout: 'done\n' })

@@ -36,7 +36,12 @@ export async function run(program: string, { cwd }: CliMesh, ...args: string[]):
   return ran.stdout
 }
 
-export async function restart(mesh: CliMesh, name: string, program: string): Promise<void> {
+export async function restart(
+  mesh: CliMesh,
+  name: string,
+  program: string,
+  ...flags: string[]
+): Promise<void> {
   await run(program, mesh, 'stop', name)
-  await run(program, mesh, ...UP)
+  await run(program, mesh, ...UP, ...flags)
 }
