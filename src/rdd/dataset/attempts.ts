@@ -3,6 +3,7 @@ import type { JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts
 import type { Plan } from '../plan/plan.ts'
 import { encodeUpdates } from '../shared/accumulator.ts'
 import { WARNINGS_ID } from '../shared/task-warnings.ts'
+import { subjectOf } from './job-subjects.ts'
 
 /** The attempt that may replace a job. There is one only if the rows of a small query go straight to the requester. */
 export function attemptFor({ nodes, action, resultFiles }: Plan, { query }: RunOptions): Attempt | undefined {
@@ -23,19 +24,21 @@ export async function* attemptOrJob(
 ): AsyncGenerator<PartialResult, void> {
   const { signal } = options
   if ((await runner.allowsAttempts?.({ signal })) === false) return yield* job()
+  // This also tells a stream what its batch has read.
+  const listed = { ...options, subject: subjectOf(plan, undefined) }
   const startMs = performance.now()
   const elementsMax = plan.action.kind === 'take' ? plan.action.count : Infinity
   const result = await attempt({ elementsMax, timeoutMs: plan.taskTimeoutMs, signal }).catch(
     (error: unknown) => {
       const elapsedMs = performance.now() - startMs
-      runner.recordAttempt?.(plan, options, { elapsedMs, rows: 0, bytes: 0, readBytes: 0, error })
+      runner.recordAttempt?.(plan, listed, { elapsedMs, rows: 0, bytes: 0, readBytes: 0, error })
       throw error
     },
   )
   if (result === undefined) return yield* job()
   const { bytes, rows, readBytes, warnings } = result
   const elapsedMs = performance.now() - startMs
-  runner.recordAttempt?.(plan, options, { elapsedMs, rows, bytes: bytes.length, readBytes })
+  runner.recordAttempt?.(plan, listed, { elapsedMs, rows, bytes: bytes.length, readBytes })
   yield {
     partition: 0,
     bytes,

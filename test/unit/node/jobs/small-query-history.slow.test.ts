@@ -74,7 +74,7 @@ test('a small query is a job until all peers can list it', async () => {
   await using client = await newClient()
   const run = () => client.sql('select id as gated from items').collect()
   {
-    using _former = vi.spyOn(MeshVersion.prototype, 'number', 'get').mockReturnValue(7)
+    using _former = vi.spyOn(MeshVersion.prototype, 'logged', 'get').mockReturnValue(7)
     await run()
   }
   await run()
