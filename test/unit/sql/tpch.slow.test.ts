@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { ATTEMPT } from '../../../src/sql/query/short/limits.ts'
+import { ATTEMPT, FETCHES } from '../../../src/sql/query/short/limits.ts'
 import { lower } from '../../support/web/use-http-server.ts'
 import { frameOf } from '../../../scripts/bench/tpch/frames.ts'
 import { answerOf, difference, rowsDifference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
@@ -57,6 +57,7 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
     const table = local.sql(sql, { tables, tuning: SHORT_PATH, asText: true })
     using run = vi.spyOn(local.runner, 'run')
     lower(ATTEMPT, { processorMs: Infinity, elapsedMs: Infinity })
+    lower(FETCHES.local, { worthBytes: Infinity })
     expect(difference(await answerOf(table), await judge.answer(sql))).toBeUndefined()
     expect(run).not.toHaveBeenCalled()
   })

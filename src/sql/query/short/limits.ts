@@ -25,7 +25,7 @@ export const ATTEMPT = {
 /** The bytes that an attempt may fetch. `worthBytes` take about as long as the job that they save. */
 export const FETCHES = {
   /** From a peer on this machine. */
-  local: { worthBytes: 4 * MIB, bytesMax: ATTEMPT.inputBytes },
+  local: { worthBytes: MIB, bytesMax: ATTEMPT.inputBytes },
   /** Over a link whose speed is not known. It is priced at 100 Mbit/s. */
   remote: { worthBytes: 256 * KIB, bytesMax: MIB },
   /** For this long, the cache of staged files keeps what was fetched. */
