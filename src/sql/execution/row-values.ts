@@ -89,7 +89,10 @@ export async function* rowsOf(
   const readers = names.map(name => ({ duckdb, api, convert: valueConverter(duckdb, name, options) }))
   const build = objectBuilder(names, 'sql')
   let types: DuckDBType[] | undefined
-  yield* database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`, function* (chunk) {
+  // Columns are read by position, and an outer SELECT costs a small query a millisecond.
+  const hasCasts = items.some((item, at) => item !== identifier(columns[at]!.name))
+  const query = hasCasts ? `SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}` : sql
+  yield* database.chunks(query, function* (chunk) {
     const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
     types ??= indexes.map(at => chunk.getColumnVector(at).type)
     const vectors = types.map((type, index) => ({
