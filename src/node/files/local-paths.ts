@@ -20,7 +20,9 @@ export interface LocalVersion {
   path: string
   sizeBytes: number
   modifiedMs: number
-  /** Changes whenever the content may have changed. */
+  /** When its inode last changed. Unlike `modifiedMs`, a copy that preserves times cannot set it back. */
+  changedMs: number
+  /** Its inode, size and `modifiedMs`. A rename keeps it. */
   version: string
 }
 
@@ -152,7 +154,15 @@ async function filesAt(
   try {
     const found = await stat(path)
     if (found.isFile())
-      return [{ path, sizeBytes: found.size, modifiedMs: found.mtimeMs, version: versionOf(found) }]
+      return [
+        {
+          path,
+          sizeBytes: found.size,
+          modifiedMs: found.mtimeMs,
+          changedMs: found.ctimeMs,
+          version: versionOf(found),
+        },
+      ]
     if (!found.isDirectory()) throw new Error('it is neither a file nor a directory')
     const directory = folderId(path)
     if (above.includes(directory)) return []

@@ -267,8 +267,8 @@ function sizeOf(files: readonly LocalVersion[]): number {
   return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
-function keyOf({ path, version }: LocalVersion, format: FileFormat): string {
-  return `${path} ${version} ${format}`
+function keyOf({ path, version, changedMs }: LocalVersion, format: FileFormat): string {
+  return `${path} ${version} ${changedMs} ${format}`
 }
 
 /** Groups small files into batches. Each larger file is its own batch. */

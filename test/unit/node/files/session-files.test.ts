@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises'
+import { utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { SESSION_FILES } from '../../../../src/node/config.ts'
@@ -23,4 +23,19 @@ test('copies that share a block are removed and refunded with the last of them',
   await expect.poll(() => fs.ls(session.folder), { timeout: 20_000 }).toEqual([])
   const [again] = await session.local(a!.shown, 'lines')
   expect(await fs.stat(again!.path)).toMatchObject({ sizeBytes: 3 })
+})
+
+test('a file that is overwritten with the same size and time is uploaded again', async () => {
+  await using mesh = await DhtMesh.start(['ada'], { recordMs: 0 })
+  const session = new SessionFiles(new FileSystem(mesh.port('ada'), {}), { session: 's', onStored() {} })
+  await using folder = await tempFolder('copies')
+  const path = join(folder.path, 'a')
+  const copy = async () => (await session.local(`file:${path}`, 'lines'))[0]!
+  await writeFile(path, 'one')
+  await utimes(path, 1, 1)
+  const first = await copy()
+  expect(await copy()).toEqual(first)
+  await writeFile(path, 'two')
+  await utimes(path, 1, 1)
+  expect(await copy()).not.toEqual(first)
 })
