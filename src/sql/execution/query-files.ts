@@ -23,6 +23,8 @@ export interface LocalQuery {
   /** Limits the bytes that are neither cached nor in the peer's own blocks. */
   fetchBytesMax: number
   warn: FragmentHost['warn']
+  /** Gets the bytes that are read, wherever they come from. */
+  countRead: FragmentHost['countRead']
   signal: AbortSignal
 }
 
@@ -48,10 +50,11 @@ export class QueryFiles {
   }
 
   /** The services for one query. Its reads throw `FetchLimitExceeded`, and the errors of the resolver. */
-  host({ resolver, memoryBytes, fetchBytesMax, warn, signal }: LocalQuery): FragmentHost {
+  host({ resolver, memoryBytes, fetchBytesMax, warn, countRead, signal }: LocalQuery): FragmentHost {
     const native: NativePorts = { ...withoutPeer('query', memoryBytes), ...(this.#peer ?? this.#ownCopies()) }
     let fetchedBytes = 0
     const charge = (file: StoredFile, start: number, end: number): void => {
+      countRead(end - start)
       if (blocksWithin(file, { start, end }).every(({ blockId }) => this.holds(blockId))) return
       fetchedBytes += end - start
       if (fetchedBytes > fetchBytesMax) throw new FetchLimitExceeded(`over ${fetchBytesMax} bytes to fetch`)
@@ -79,7 +82,7 @@ export class QueryFiles {
       economize() {},
       free() {},
       warn,
-      countRead() {},
+      countRead,
     }
   }
 

@@ -70,12 +70,19 @@ async function run(
   let readBytes = 0
   let savedRows: number | undefined
   const warn = warnings.add.bind(warnings)
+  const countRead = (bytes: number): void => void (readBytes += bytes)
   const host: FragmentHost = {
-    ...queryFiles.host({ resolver, memoryBytes: ATTEMPT.memoryBytes, fetchBytesMax, warn, signal }),
+    ...queryFiles.host({
+      resolver,
+      memoryBytes: ATTEMPT.memoryBytes,
+      fetchBytesMax,
+      warn,
+      countRead,
+      signal,
+    }),
     fileBytesMax: ATTEMPT.resultBytes,
     // A task asks for memory once it has run out, or before it fills its share.
     awaitMemory: () => Promise.reject(new OverBudget('memory')),
-    countRead: bytes => void (readBytes += bytes),
     countSaved: rows => void (savedRows = rows),
   }
   for await (const elements of runFragment(fragment, host, signal)) {

@@ -40,7 +40,7 @@ test('the commands and the web UI show a small query', async () => {
   const id = await latestJob(mesh, signal)
   const report = stripVTControlCharacters(await jobText(mesh, id, true, signal))
   expect(report).toMatch(
-    /done in .*\n.*ran without a job, read .* and returned 3 rows\n\n {2}select id as shown/,
+    /done in .*\n.*ran without a job, read [1-9].* and returned 3 rows\n\n {2}select id as shown/,
   )
   const jobs = await mesh.jobs()
   expect(jobTable(jobs, Date.now())).toContain(id)

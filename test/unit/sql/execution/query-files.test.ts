@@ -29,7 +29,14 @@ const folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-query-files-'))
 afterAll(() => folder.remove())
 
 function hostOf(files: QueryFiles, fetchBytesMax = Infinity) {
-  return files.host({ resolver: local.files, memoryBytes: 2 ** 28, fetchBytesMax, warn() {}, signal })
+  return files.host({
+    resolver: local.files,
+    memoryBytes: 2 ** 28,
+    fetchBytesMax,
+    warn() {},
+    countRead() {},
+    signal,
+  })
 }
 
 /** Runs `select` over the files at `path`, which it calls t. */
