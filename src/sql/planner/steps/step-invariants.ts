@@ -37,7 +37,10 @@ function assertInput(input: Input, parts: number): void {
     return
   }
   invariant(input.maps === undefined || input.maps.length === parts, 'each task has its range of map outputs')
+  const { cut } = input.relation
   const filled = new Set(input.relation.filled)
+  // After a nondeterministic step all buckets count as filled, but without `rowsMin` that for small outputs stays empty.
+  if (cut.by === 'hash' && cut.rowsMin === 0) filled.delete(cut.buckets)
   invariant(
     input.buckets.every(buckets => new Set(buckets).size === buckets.length),
     'a task reads a bucket once',

@@ -27,6 +27,17 @@ test('a join of two shuffles and a broadcast is a valid step', () => {
   expect(lineageOf({}).partitions).toBe(2)
 })
 
+test('the bucket for small outputs must be read only if the shuffle may use it', () => {
+  const inputs = rowsMin => [
+    {
+      ...left,
+      relation: { ...left.relation, filled: [0, 1, 2, 3, 4], cut: { ...left.relation.cut, rowsMin } },
+    },
+  ]
+  expect(lineageOf({ inputs: inputs(0) }).partitions).toBe(2)
+  expect(() => lineageOf({ inputs: inputs(100) })).toThrow('each bucket that has rows')
+})
+
 test.each([
   ['at least one task', { parts: 0 }],
   ['a merge is one task', { how: 'merge' }],
