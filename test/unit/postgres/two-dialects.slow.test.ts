@@ -84,14 +84,15 @@ test.each([
 })
 
 describe('in shoal_pg', () => {
-  test("a query runs on the mesh, and its job has the client's text", async () => {
+  test("a query runs on the mesh, and is listed with the client's text", async () => {
     const { result } = await connect()
     const sql = 'select pg_catalog.sum(qty::pg_catalog.int4) / $1 as part from only orders'
     expect(await result(sql, [2])).toMatchObject({
       rows: [['2']],
       fields: [{ name: 'part', dataTypeID: 20 }],
     })
-    expect(JSON.stringify(await server.peer.mesh.jobs())).toContain(sql)
+    // A query process reports its small queries in batches.
+    await expect.poll(async () => JSON.stringify(await server.peer.mesh.jobs())).toContain(sql)
   })
 
   test("errors are PostgreSQL's", async () => {
