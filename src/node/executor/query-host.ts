@@ -1,6 +1,6 @@
 import type { PeerDisk } from './worker/peer-files.ts'
 
-/** What a peer shares with its query processes, which run small queries as its workers run tasks. @internal */
+/** What a peer shares with its query processes, which run small queries as its workers run tasks. */
 export interface QueryHost {
   disk: PeerDisk
   /** The part of its memory budget that jobs are not using. */
