@@ -61,7 +61,8 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const lists = await Promise.all(
       peers.map(async ({ dataDirectory }) => {
         const directory = join(dataDirectory, 'output', 'kept')
-        return (await readdir(directory).catch(() => [])).map(name => join(directory, name))
+        const entries = await readdir(directory, { withFileTypes: true }).catch(() => [])
+        return entries.filter(entry => entry.isFile()).map(({ name }) => join(directory, name))
       }),
     )
     return lists.flat()
