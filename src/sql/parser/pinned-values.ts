@@ -1,8 +1,26 @@
 import { folded, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { clockText } from './clocks.ts'
-import { argumentsOf, bareName, calledName, derivedTable, itemName, select, star } from './nodes.ts'
-import { expressionsIn, ownExpressions, queriesIn, replaceNode, type Expression, type Query } from './tree.ts'
+import {
+  argumentsOf,
+  bareName,
+  calledName,
+  constant,
+  derivedTable,
+  itemName,
+  select,
+  signature,
+  star,
+} from './nodes.ts'
+import {
+  expressionsIn,
+  ownExpressions,
+  queriesIn,
+  replaceNode,
+  subqueriesIn,
+  type Expression,
+  type Query,
+} from './tree.ts'
 
 /** A bare SUMMARIZE can take no LIMIT, so it becomes a derived table. */
 export function wrapSummarize(query: Query): void {
@@ -18,6 +36,24 @@ export function pinColumnNames(query: Query): void {
   for (const call of expressionsIn(query)) {
     if (calledName(call) === 'struct_pack')
       for (const field of argumentsOf(call)) field.alias = itemName(field)
+  }
+}
+
+/**
+ * Each reference to a table gets a name of its own, after which two copies of a subquery are no longer equal.
+ *
+ *   SELECT (SELECT …) … GROUP BY (SELECT …)  →  SELECT (SELECT …) … GROUP BY 1
+ */
+export function pinSubqueryKeys(query: Query): void {
+  for (const node of queriesIn(query)) {
+    if (node.type !== 'SELECT_NODE' || node.group_sets.length > 1) continue
+    for (const key of node.group_expressions) {
+      if (subqueriesIn(key).length === 0) continue
+      const items = node.select_list
+      const at = items.findIndex(item => signature({ ...item, alias: '' }) === signature(key))
+      const followsStar = ownExpressions(items.slice(0, at)).some(each => each.class === 'STAR')
+      if (at >= 0 && !followsStar) replaceNode(key, constant(at + 1))
+    }
   }
 }
 

@@ -20,7 +20,7 @@ import { isDeterministic } from '../parser/determinism.ts'
 import { markAsFormerView } from '../parser/former-views.ts'
 import { withAliasesInText } from '../parser/aliases-in-text.ts'
 import { withPivotValues } from '../parser/pivot-values.ts'
-import { pinColumnNames, wrapSummarize } from '../parser/pinned-values.ts'
+import { pinColumnNames, pinSubqueryKeys, wrapSummarize } from '../parser/pinned-values.ts'
 import { readStatement, type Statement } from '../parser/statement.ts'
 import { nameOf, outerTables } from '../parser/table-names.ts'
 import type { Query } from '../parser/tree.ts'
@@ -172,6 +172,7 @@ class QueryRun {
     wrapSummarize(tree)
     if (this.#spec.tables.isFormerView) markAsFormerView(tree)
     pinColumnNames(tree)
+    pinSubqueryKeys(tree)
     const query = await this.#declare(tree, named)
     for (const pass of BEFORE_BINDING) await pass(query)
     const names = withUniqueNames(await binder.describe(tree))

@@ -46,3 +46,9 @@ test.each([
 ])('a PIVOT of %s with %s has no such fault, and runs', async (source, value, a) => {
   expect(await mesh.sql(pivot(source, value), BERLIN).collect()).toEqual([{ a }])
 })
+
+test('a query that repeats a subquery in GROUP BY keeps its tree, and so its corrections', async () => {
+  const key = '(select count(*) from t u where u.n <= t.n)::int'
+  const sql = `select ${key} as key, coalesce(sum(fee), sum(price))::text as v from t group by ${key}`
+  expect(await mesh.sql(sql).collect()).toEqual([{ key: 1, v: '0.0049' }])
+})
