@@ -44,9 +44,12 @@ afterAll(async () => {
  */
 async function fetchedBy(action: () => Promise<unknown>): Promise<string> {
   using tailFor = vi.spyOn(ParquetFooter.prototype, 'tailFor')
+  using ofTrusted = vi.spyOn(ParquetFooter, 'ofTrusted')
   await action()
+  // The small files of a shuffle are joined too.
+  const ofShuffles = new Set(ofTrusted.mock.results.map(({ value }) => value))
   const names: string[] = tailFor.mock.contexts
-    .filter((_, at) => tailFor.mock.calls[at][0].length > 0)
+    .filter((footer, at) => tailFor.mock.calls[at][0].length > 0 && !ofShuffles.has(footer))
     .flatMap(footer => footer.elements())
     .flatMap(({ name, children }) => (children === 0 && name !== 'id' ? [name] : []))
   return [...new Set(names)].sort().join(' ')
