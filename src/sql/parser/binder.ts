@@ -170,7 +170,7 @@ export class Binder {
     return parts.join('\0')
   }
 
-  /** The rows of a query that reads no table and calls no volatile function. They must not be changed. */
+  /** The rows of a query that reads no table and calls no volatile function. They must not be changed. @internal */
   async constantRows<Row extends JS[]>(sql: string): Promise<Row[]> {
     const key = `${this.database.settingsKey(true)}\0${sql}`
     const rows = constants.get(key) ?? (await this.database.rows(sql))
