@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync, readdirSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { afterAll, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
@@ -72,8 +74,7 @@ test.for([
   files.close()
 })
 
-test('the copies of a program are private, and go at close or at exit', async () => {
-  const before = process.listeners('exit')
+test('the copies of a program are private, and go at close', async () => {
   const [closed, open] = [new QueryFiles(), new QueryFiles()]
   const folders = [closed, open].map(files => hostOf(files).native.copiesDirectory)
   const modes = () => folders.map(path => statSync(path, { throwIfNoEntry: false })?.mode & 0o777)
@@ -82,10 +83,17 @@ test('the copies of a program are private, and go at close or at exit', async ()
   closed.close()
   expect(await query(closed, '/small')).toBe(30)
   expect(modes()).toEqual([0, 0o700])
-  for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(0)
-  expect(modes()).toEqual([0, 0])
-  expect(process.listeners('exit')).toEqual(before)
   open.close()
+})
+
+test('they go at exit too', async () => {
+  const program = `import { existsSync } from 'node:fs'
+    import { QueryFiles } from '${new URL('../../../../src/sql/execution/query-files.ts', import.meta.url)}'
+    const { copiesDirectory } = new QueryFiles().host({}).native
+    console.log(JSON.stringify([copiesDirectory, existsSync(copiesDirectory)]))`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
+  const [path, hasExisted] = JSON.parse(stdout)
+  expect([hasExisted, statSync(path, { throwIfNoEntry: false })]).toEqual([true, undefined])
 })
 
 test('a query reaches neither the cache nor the files of the query before it', async () => {
