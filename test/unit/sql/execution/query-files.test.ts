@@ -88,7 +88,7 @@ test('the copies of a program are private, and go at close', async () => {
 
 test('they go at exit too', async () => {
   const program = `import { existsSync } from 'node:fs'
-    import { QueryFiles } from '${new URL('../../../../src/sql/execution/query-files.ts', import.meta.url)}'
+    import { QueryFiles } from '${new URL('../../../../src/sql/execution/query-files.ts', import.meta.url).href}'
     const { copiesDirectory } = new QueryFiles().host({}).native
     console.log(JSON.stringify([copiesDirectory, existsSync(copiesDirectory)]))`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
