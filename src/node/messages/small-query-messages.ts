@@ -30,7 +30,6 @@ const summary = jobSubject.extend({
   query: jobQuery.omit({ end: true }).extend({ id: name.regex(/\/q\d+$/) }),
   small: smallQueryDetails,
 })
-export type QuerySummary = z.infer<typeof summary>
 
 /** The times are relative, because machines disagree on the time. */
 export const endedQuery = z.object({ summary, tookMs: count, agoMs: count })
