@@ -31,14 +31,14 @@ export async function withFiles<T>(
     const reading: FileContext['reading'] = settings.stale ? { signal, consistency: 'stale' } : { signal }
     const expandAll: FileContext['expandAll'] = async patterns => {
       const entries: FileEntry[] = []
-      for (const pattern of patterns) entries.push(...(await fs.glob(pattern, reading)))
+      for (const pattern of patterns) for (const entry of await fs.glob(pattern, reading)) entries.push(entry)
       return entries
     }
     const expandPaths: FileContext['expandPaths'] = async patterns => {
       const paths: string[] = []
       for (const pattern of patterns) {
         if (!isPattern(pattern)) paths.push(unescapeGlob(pattern))
-        else paths.push(...(await fs.glob(pattern, reading)).map(({ path }) => path))
+        else for (const { path } of await fs.glob(pattern, reading)) paths.push(path)
       }
       return paths
     }

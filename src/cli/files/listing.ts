@@ -35,7 +35,7 @@ export async function list(
     if (given.type === 'file' || options.directory === true) entries.push(given)
     else if (options.recursive === true)
       for await (const entry of fs.walk(given.path, reading)) entries.push(entry)
-    else entries.push(...(await fs.ls(given.path, reading)))
+    else for (const entry of await fs.ls(given.path, reading)) entries.push(entry)
   }
   const isMixed = patterns.length > 1 || options.recursive === true || options.directory === true
   if (options.recursive === true) entries.sort((a, b) => (a.path < b.path ? -1 : 1))

@@ -22,7 +22,7 @@ export async function mergeFiles(
       else {
         const below = await fs.ls(entry.path, reading)
         // Hidden files are skipped, as when an RDD reads the directory.
-        parts.push(...below.filter(({ type, name }) => type === 'file' && !/^[._]/.test(name)))
+        for (const part of below) if (part.type === 'file' && !/^[._]/.test(part.name)) parts.push(part)
       }
     }
     using progress = new ByteProgress({

@@ -1,25 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
-import Table from 'cli-table3'
+import stringWidth from 'string-width'
 import { asOneLine } from './own-colors.ts'
 import { colors } from './terminal.ts'
-
-const NO_LINES = {
-  top: '',
-  'top-mid': '',
-  'top-left': '',
-  'top-right': '',
-  bottom: '',
-  'bottom-mid': '',
-  'bottom-left': '',
-  'bottom-right': '',
-  left: '',
-  'left-mid': '',
-  mid: '',
-  'mid-mid': '',
-  right: '',
-  'right-mid': '',
-  middle: '  ',
-}
 
 type Cell = string | number | undefined
 
@@ -34,7 +16,7 @@ export type Column<Row> = [
 ]
 
 /** Between two columns. */
-const GAP = NO_LINES.middle.length
+const GAP = 2
 
 /**
  * A borderless table, which awk can parse. Columns that exceed the terminal's width wrap into a further table that
@@ -48,7 +30,7 @@ export function table<Row>(
 ): string {
   const lines = rows.map((row, index) => columns.map(([, cell]) => asOneLine(String(cell(row, index) ?? ''))))
   const widths = columns.map(([title], at) =>
-    Math.max(...[title, ...lines.map(line => line[at]!)].map(textWidth)),
+    lines.reduce((most, line) => Math.max(most, stringWidth(line[at]!)), stringWidth(title)),
   )
   return foldedInto(widths, width)
     .map(shown => {
@@ -57,10 +39,13 @@ export function table<Row>(
         const [, , layout] = columns[at]!
         return layout === 'cut' ? cut(line[at]!, width - before) : line[at]!
       }
-      return draw(
-        shown.map(at => columns[at]!),
-        lines.map(line => shown.map(at => fitted(line, at))),
-      )
+      const drawn = (cellOf: (at: number) => string): string =>
+        shown
+          .map(at => padded(cellOf(at), widths[at]!, columns[at]![2] === 'right'))
+          .join(' '.repeat(GAP))
+          .trimEnd()
+      const titles = drawn(at => columns[at]![0] && colors.dim(columns[at]![0]))
+      return [titles, ...lines.map(line => drawn(at => fitted(line, at)))].join('\n')
     })
     .join('\n\n')
 }
@@ -92,21 +77,7 @@ function foldedInto(widths: readonly number[], width: number): number[][] {
   return parts
 }
 
-function textWidth(text: string): number {
-  return stripVTControlCharacters(text).length
-}
-
-function draw<Row>(columns: readonly Column<Row>[], lines: readonly string[][]): string {
-  const drawn = new Table({
-    head: columns.map(([title]) => (title === '' ? '' : colors.dim(title))),
-    colAligns: columns.map(([, , layout]) => (layout === 'right' ? 'right' : 'left')),
-    chars: NO_LINES,
-    style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
-  })
-  for (const line of lines) drawn.push(line)
-  return drawn
-    .toString()
-    .split('\n')
-    .map(line => line.trimEnd())
-    .join('\n')
+function padded(text: string, width: number, isRight: boolean): string {
+  const spaces = ' '.repeat(Math.max(0, width - stringWidth(text)))
+  return isRight ? spaces + text : text + spaces
 }

@@ -82,7 +82,7 @@ export async function scanLocal(path: string, options: ScanOptions = {}): Promis
       else if (found.isDirectory()) below.push(entry)
       else add(tree, entry, found.size)
     })
-    pending.push(...below.reverse())
+    for (const directory of below.reverse()) pending.push(directory)
   }
   return tree
 }

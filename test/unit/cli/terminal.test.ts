@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { describeError } from '../../../src/cli/terminal/error-report.ts'
@@ -41,4 +42,19 @@ test('a failed assertion is reported without its colours', () => {
 test('a line break in the path of an error is escaped', () => {
   const error = new ShoalError('NOT_FOUND', { path: '/a\nb' }, '/a\nb does not exist\nadvice')
   expect(describeError(error)).toContain('/a\\nb does not exist\nadvice')
+})
+
+test('a table pads wide characters by their width, and takes more rows than a call has arguments', () => {
+  const columns = [
+    ['NAME', ([name]) => name],
+    ['N', ([, n]) => n, 'right'],
+  ]
+  const linesOf = rows => stripVTControlCharacters(table(rows, columns, { width: 80 })).split('\n')
+  expect(
+    linesOf([
+      ['東京都', 1],
+      ['a', 100],
+    ]),
+  ).toEqual(['NAME      N', '東京都    1', 'a       100'])
+  expect(linesOf(Array.from({ length: 150_000 }, (_, n) => ['a', n])).at(-1)).toBe('a     149999')
 })
