@@ -101,6 +101,7 @@ function testsOfChanges(changes: readonly string[], cheapestFirst: readonly stri
 function nearestFirst(folder: string, files: readonly string[]): string[] {
   const mirrored = /^(?:src|test\/support)\/(.+)/.exec(folder)?.[1]
   if (mirrored === undefined) return []
-  const below = files.filter(file => file.split('/').slice(2).join('/').startsWith(`${mirrored}/`))
+  const prefix = `${mirrored}/`
+  const below = files.filter(file => file.startsWith(prefix, file.indexOf('/', 'test/'.length) + 1))
   return [...new Set([...below, ...nearestFirst(posix.dirname(folder), files)])]
 }
