@@ -13,14 +13,14 @@ export const CORE = [
 ]
 
 /** Of the whole table. Its seconds differ more than twofold between machines, and CI may run on a slower one than recorded them. */
-const BUDGET_FRACTION = 0.24
-/** However the suite grows. Three files run at once, so this leaves a third of CI's 35 minutes for its other steps. */
-const BUDGET_SECONDS_MAX = 4_200
+const BUDGET_FRACTION = 0.16
+/** However the suite grows. A slow machine runs about 110 of these seconds a minute, so this leaves a third of CI's 35 minutes for its other steps. */
+const BUDGET_SECONDS_MAX = 2_500
 
 /** Each group's share of the budget, in the table's seconds. */
 export function sharesOf(table: CostTable): Record<Group, number> {
   const totalSeconds = table.values().reduce((sum, { seconds }) => sum + seconds, 0)
   const budgetSeconds = Math.min(BUDGET_FRACTION * totalSeconds, BUDGET_SECONDS_MAX)
   const share = (percent: number): number => Math.round((budgetSeconds * percent) / 100)
-  return { core: share(20), commit: share(40), changed: share(20), rotated: share(20) }
+  return { core: share(28), commit: share(44), changed: share(14), rotated: share(14) }
 }
