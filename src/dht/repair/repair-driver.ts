@@ -10,12 +10,13 @@ import {
 import { parseBlockId } from '../block-id.ts'
 import type { CopyOptions, CopyRequest, CopyResult } from '../transfer/block-service.ts'
 import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
-import type { DhtCommand } from '../dht-commands.ts'
+import { isSlotCommand, type DhtCommand } from '../dht-commands.ts'
 import { ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import { blockDelete } from '../messages/block-messages.ts'
 import type { SmallFile } from '../namespace/namespace-commands.ts'
 import { Repair, type RepairEffect, type RepairEvent, type RepairMember } from './repair.machine.ts'
 import { slotOf } from '../slots/ring.ts'
+import type { SlotCommand } from '../slots/slot-table.machine.ts'
 
 export interface RepairDriverPorts extends FileServicePorts {
   /** Asks a peer to verify its replica of a block, or to fetch one (`FileService.askToCopy`). */
@@ -107,7 +108,9 @@ export class RepairDriver implements Disposable {
 
   /** Call after each file system command is applied. A no-op except on the leader. */
   onApplied(command: DhtCommand): void {
-    const slots = this.#run === undefined ? [] : this.#slotsOf(command)
+    if (this.#run === undefined) return
+    if (isSlotCommand(command)) return this.#step({ type: 'slots-changed' })
+    const slots = this.#slotsOf(command)
     if (slots.length > 0) this.#step({ type: 'blocks-changed', slots })
   }
 
@@ -263,7 +266,7 @@ export class RepairDriver implements Disposable {
   }
 
   /** Slots whose blocks or holders the command touched; removals need no repair. */
-  #slotsOf(command: DhtCommand): number[] {
+  #slotsOf(command: Exclude<DhtCommand, SlotCommand>): number[] {
     const { slotCount } = this.#options
     switch (command.type) {
       case 'add-blocks':
@@ -291,11 +294,6 @@ export class RepairDriver implements Disposable {
       case 'set-replication':
         // This may affect any number of blocks, so rescan every slot.
         return this.#ports.namespace().slotsWithData()
-      case 'slots-assign':
-      case 'slot-move-begin':
-      case 'slot-move-promote':
-      case 'slot-move-retire':
-      case 'slot-move-cancel':
       case 'mkdir':
       case 'begin-file':
       case 'commit-file':

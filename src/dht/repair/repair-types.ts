@@ -14,6 +14,8 @@ export type RepairEvent =
   | { type: 'members-changed'; members: readonly RepairMember[] }
   /** A command has changed the blocks or holders in these slots. */
   | { type: 'blocks-changed'; slots: readonly number[] }
+  /** A slot command has been applied, whoever proposed it. For the machine's own, this precedes `proposal-settled`. */
+  | { type: 'slots-changed' }
   /** The copy or the check at this peer makes progress. */
   | { type: 'copy-progress'; blockId: BlockId; peer: PeerId }
   /** The target has written, verified and synced the copy. */

@@ -25,6 +25,8 @@ interface TableProposal {
   id: number
   sinceMs: number
   slots: readonly number[]
+  /** A slot command has been applied since it was proposed. */
+  isSeen?: true
 }
 
 /**
@@ -112,6 +114,9 @@ export class Repair {
         break
       case 'blocks-changed':
         this.#queue.add(event.slots)
+        break
+      case 'slots-changed':
+        this.#onSlotsChanged()
         break
       case 'copy-progress':
         this.#copies.onProgress(event.blockId, event.peer, nowMs)
@@ -239,6 +244,15 @@ export class Repair {
     const { slots, blocks } = this.#views
     const isEndangered = (slot: number): boolean => this.#members.liveCountOf(slots.row(slot).owners) < 2
     this.#queue.putFirst(this.#members.owningCount < 2 ? [] : blocks.slotsWithData().filter(isEndangered))
+  }
+
+  /**
+   * A command of the former leader can reach this one, and undo what the plan relies on. So any slot command beyond the
+   * one in flight starts a new plan.
+   */
+  #onSlotsChanged(): void {
+    if (this.#table === undefined || this.#table.isSeen === true) this.#planStale = true
+    else this.#table.isSeen = true
   }
 
   #onCopied(blockId: BlockId, to: PeerId, nowMs: number): void {

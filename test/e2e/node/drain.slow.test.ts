@@ -68,7 +68,7 @@ test('draining the leader moves its replicas, removes it from the voters, and lo
   const places = (await mesh.fs.locate('/f')).partitions
   expect(places.filter(({ holders }) => holders.includes(drained.id)).length).toBeGreaterThan(0)
   await mesh.drain(drained.name)
-  await waitFor('the peer to leave', async () => (await mesh.drainStatus(drained.id)).state === 'left')
+  await expect.poll(() => mesh.drainStatus(drained.id), { timeout: 60_000 }).toMatchObject({ state: 'left' })
   await drained.drained
   await drained.stop()
   const status = await mesh.status()

@@ -4,6 +4,7 @@ import { parseBlockId } from '../../../src/dht/index.ts'
 import { slotOf } from '../../../src/dht/slots/ring.ts'
 import type { DhtCommand } from '../../../src/dht/index.ts'
 import { TRASH_AGE_MS } from '../../../src/dht/config.ts'
+import { isSlotCommand } from '../../../src/dht/dht-commands.ts'
 import { Repair } from '../../../src/dht/repair/repair.machine.ts'
 import type { RepairEffect, RepairEvent } from '../../../src/dht/repair/repair.machine.ts'
 import { INTRODUCED } from '../../../src/gossip/membership/member-table.ts'
@@ -87,6 +88,7 @@ export class SimNameNode {
     const touched =
       type === 'set-replication' || type === 'concat' ? namespace.slotsWithData() : slotsOf(command.command)
     if (touched.length > 0) this.#step({ type: 'blocks-changed', slots: touched })
+    if (isSlotCommand(command.command)) this.#step({ type: 'slots-changed' })
     this.#retireAtOnce(command.command)
   }
 

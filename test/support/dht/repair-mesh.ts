@@ -171,6 +171,7 @@ export class RepairMesh {
           : this.namespace.apply(command, context)
         if (isSlotCommand(command)) this.slots.assertInvariants()
         else this.namespace.assertInvariants()
+        if (isSlotCommand(command)) this.step({ type: 'slots-changed' })
         this.step({ type: 'proposal-settled', id: effect.id, accepted: result.ok })
         break
       }

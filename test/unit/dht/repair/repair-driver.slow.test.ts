@@ -1,6 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { asPeerId } from '../../../../src/base/index.ts'
 import { RepairDriver, type RepairMember } from '../../../../src/dht/index.ts'
 import { blockCopy } from '../../../../src/dht/messages/block-messages.ts'
+import { slotBatch } from '../../../../src/dht/slots/slot-table.machine.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 import { writeOpen } from '../../../support/dht/write-open.ts'
 
@@ -55,6 +57,20 @@ async function isWhole(path: string, wanted: number): Promise<boolean> {
 }
 
 describe('repair driver', () => {
+  it('takes slots from a draining peer again that a late command of the former leader gave it', async () => {
+    mesh = await DhtMesh.start(FOUR, QUICK)
+    const draining = asPeerId('dan')
+    lead('ada').onMembers(members().map(each => (each.peerId === draining ? { ...each, weight: 0 } : each)))
+    const slots = Array.from({ length: mesh.slots.slotCount }, (_, slot) => slot)
+    const isDrained = () => slots.every(slot => !mesh.slots.writersOf(slot).includes(draining))
+    await eventually('the first drain', isDrained, 10_000)
+    const { epoch, owners } = mesh.slots.row(0)
+    const batch = slotBatch([{ slot: 0, epoch, owners: [draining, ...owners.slice(1)] }])
+    mesh.apply({ type: 'slots-assign', batch })
+    expect(mesh.slots.row(0).epoch).toBeGreaterThan(epoch)
+    await eventually('the second drain', isDrained, 10_000)
+  })
+
   it('replicates the sources of a concat to the factor of the target, without a full scan', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     const client = mesh.client('ada')
