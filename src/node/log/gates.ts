@@ -35,6 +35,9 @@ export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => module
 /** A peer of 0.8.0 cannot list a query that has no job, so small queries are jobs until then. */
 export const QUERIES_WITHOUT_JOBS: Gate = { since: 8, entry: 'queries' }
 
+/** A peer of 0.8.0 reads a function's rows only from stored files, so SQL stores them until then. */
+export const UNREPLICATED_ROWS: Gate = { since: 8 }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
@@ -46,4 +49,5 @@ export const GATES: readonly Gate[] = [
   UDF_NUMBERS,
   PROGRAM_STATE,
   QUERIES_WITHOUT_JOBS,
+  UNREPLICATED_ROWS,
 ]
