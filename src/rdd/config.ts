@@ -34,6 +34,8 @@ export const SCHEDULER = {
   slowPeerQuantile: 0.5,
   /** A straggler has run for this multiple of the median task duration. */
   speculationMultiplier: 2,
+  /** On a slow executor, a straggler has run for this multiple of the median, and at least `speculationMinMs` longer. */
+  lateMultiplier: 1.1,
   /** The minimum run time of a straggler. A shorter delay is not worth a worker. */
   speculationMinMs: 1_000,
   /** Pending tasks that are scanned for a data-local placement before a non-local one is accepted. */

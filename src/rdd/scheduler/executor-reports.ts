@@ -8,6 +8,7 @@ import type { JobState } from './state/job-state.ts'
 import type { MapOutput } from './state/map-output-tracker.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { Task } from './state/task-state.ts'
+import { judgeSpeed } from './speculate.ts'
 
 interface ReportParts {
   orphans: Orphans
@@ -123,6 +124,7 @@ export class ExecutorReports {
     if (job.leaderLocal !== undefined) job.leaderLocal.ended += 1
     if (attempt !== undefined && (outcome.type === 'map-output' || outcome.type === 'result')) {
       job.recordDuration(attempt, nowMs)
+      judgeSpeed(this.#state, { job, task, attempt, nowMs })
       sessions.recordDuration(job.spec.session, outcome.metrics.durationMs)
     }
     switch (outcome.type) {

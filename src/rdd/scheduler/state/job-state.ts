@@ -191,6 +191,11 @@ export class JobState {
     this.#stages[id.stage]!.recordDuration(peer, nowMs - startedMs)
   }
 
+  /** How long an attempt of this stage may take before it is late. Some attempt must have finished. */
+  lateMs(stage: number): number {
+    return this.#stages[stage]!.lateMs
+  }
+
   /** The first complete attempt wins. */
   sealResult(partition: number, peer: string): void {
     const task = this.#result.tasks.get(partition)

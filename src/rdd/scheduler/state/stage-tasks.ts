@@ -12,6 +12,8 @@ export interface MeshLoad {
   slowdown: number
   /** Some attempts wait at executors for a worker. */
   hasQueuedTasks: boolean
+  /** Whether the executor is known to be slow, from earlier races of two attempts. */
+  isSlow: (peer: string) => boolean
 }
 
 /**
@@ -110,29 +112,53 @@ export class StageTasks {
     this.#finished += 1
   }
 
+  /** How long an attempt may take before it is late. Some attempt must have finished. */
+  get lateMs(): number {
+    const { lateMultiplier, speculationMinMs } = SCHEDULER
+    const median = this.#medianMs
+    return Math.max(lateMultiplier * median, median + speculationMinMs)
+  }
+
+  get #medianMs(): number {
+    return this.#durationsMs.toSorted((a, b) => a - b)[this.#durationsMs.length >> 1]!
+  }
+
   /**
    * Tasks whose only attempt runs far longer than the median, once the stage is nearly done. A slow machine can hold
    * more tasks than that leaves, so half is enough if no task waits. Then the executor must look slow too: if it has
    * finished another task in time, this one is just larger, and would take as long elsewhere.
+   *
+   * On an executor that is slow, a task need only be late. That executor has lost its last race against a second
+   * attempt, or has several late tasks and has finished none.
    */
   *stragglers(
     outputs: MapOutputTracker,
     nowMs: number,
-    { slowdown, hasQueuedTasks }: MeshLoad,
+    { slowdown, hasQueuedTasks, isSlow }: MeshLoad,
   ): Generator<Task> {
     if (this.#durationsMs.length === 0) return
     let done = 0
     for (const task of this.tasks.values()) if (this.isDone(task, outputs)) done += 1
     if (done < SCHEDULER.slowPeerQuantile * this.tasks.size) return
     const isNearlyDone = done >= SCHEDULER.speculationQuantile * this.tasks.size
-    if (!isNearlyDone && (hasQueuedTasks || this.pending(outputs).next().done !== true)) return
-    const median = this.#durationsMs.toSorted((a, b) => a - b)[this.#durationsMs.length >> 1]!
+    const someTaskWaits = hasQueuedTasks || this.pending(outputs).next().done !== true
+    if (!isNearlyDone && someTaskWaits) return
     // Under overload, durations vary for lack of processor time, which further attempts would worsen.
-    const longMs = slowdown * Math.max(SCHEDULER.speculationMinMs, SCHEDULER.speculationMultiplier * median)
-    for (const task of this.tasks.values()) {
-      const [attempt, other] = task.attempts.values()
-      if (attempt === undefined || other !== undefined || nowMs - attempt.startedMs <= longMs) continue
-      if (isNearlyDone || (this.#latestMs.get(attempt.peer) ?? Infinity) > longMs) yield task
+    const { speculationMinMs, speculationMultiplier } = SCHEDULER
+    const longMs = slowdown * Math.max(speculationMinMs, speculationMultiplier * this.#medianMs)
+    const lateMs = someTaskWaits ? longMs : Math.min(longMs, slowdown * this.lateMs)
+    const late = this.tasks.values().flatMap(task => {
+      const [first] = task.attempts.values()
+      return first === undefined || nowMs - first.startedMs <= lateMs ? [] : [{ task, ...first }]
+    })
+    for (const [peer, attempts] of Map.groupBy(late, attempt => attempt.peer)) {
+      const latestMs = this.#latestMs.get(peer)
+      const isSlowPeer = !someTaskWaits && (isSlow(peer) || (latestMs === undefined && attempts.length > 1))
+      const mayRepeatLong = isNearlyDone || (latestMs ?? Infinity) > longMs
+      for (const { task, startedMs } of attempts) {
+        if (task.attempts.size > 1) continue
+        if (isSlowPeer || (mayRepeatLong && nowMs - startedMs > longMs)) yield task
+      }
     }
   }
 }

@@ -146,6 +146,89 @@ describe('a stage that is half done', () => {
   })
 })
 
+describe('a stage with one task of ten seconds for each worker', () => {
+  /** Submits the next job, and ends the matching tasks in time. @returns the others, and when the stage began */
+  function oneWave(scene: Scene, tasks: number, isLate: (start: Start) => boolean, shape = {}) {
+    const beganMs = scene.nowMs
+    const all = starts(scene.submit(jobOf({ jobId: `s/${beganMs}`, stages: [tasks], ...shape })))
+    scene.nowMs += 10_000
+    for (const start of all) if (!isLate(start)) end(scene, start)
+    /** The attempts that begin at this time of the stage. */
+    const at = (ms: number): Start[] => {
+      scene.nowMs = beganMs + ms
+      scene.step({ type: 'lease-renewed', session: 's', jobs: [`s/${beganMs}`], begun: 0 })
+      return starts(scene.step({ type: 'tick' }))
+    }
+    return { late: all.filter(isLate), at }
+  }
+
+  function end(scene: Scene, { peer, id, jobId }: Start): void {
+    scene.step({ type: 'task-ended', peer, jobId, id, outcome: resultOf() })
+  }
+
+  const isOnD = ({ peer }: Start): boolean => peer === 'd'
+
+  /** A scene in which a second attempt has overtaken the task of `d`. */
+  function afterLostRace(): Scene {
+    const scene = new Scene(1, FOUR)
+    const { at } = oneWave(scene, 4, isOnD)
+    expect(at(20_000)).toEqual([])
+    const [again] = at(20_001)
+    end(scene, again!)
+    return scene
+  }
+
+  test.each([
+    { runsOnce: [], peers: ['a', 'b'] },
+    { runsOnce: [0], peers: [] },
+  ])(
+    'repeats the late tasks of a machine that finished none on $peers, if stages $runsOnce run once',
+    each => {
+      const scene = new Scene(1, { a: 2, b: 2, c: 2 })
+      const { at } = oneWave(scene, 6, ({ peer }) => peer === 'c', { runsOnce: each.runsOnce })
+      expect(at(11_000)).toEqual([])
+      expect(at(11_001).map(({ peer }) => peer)).toEqual(each.peers)
+    },
+  )
+
+  test('waits for twice the median with large tasks on a machine that finished another', () => {
+    const scene = new Scene(1, { a: 4, b: 4, c: 4 })
+    let large = 0
+    const marked = new Map<Start, boolean>()
+    const isLarge = (start: Start) =>
+      marked.getOrInsertComputed(start, () => start.peer === 'c' && large++ < 3)
+    const { at } = oneWave(scene, 12, isLarge)
+    expect(at(20_000)).toEqual([])
+    expect(at(20_001)).toHaveLength(3)
+  })
+
+  test('repeats a single late task of a machine that lost a race, although it ends short tasks in time', () => {
+    const scene = afterLostRace()
+    for (const start of starts(scene.submit(jobOf({ jobId: 's/short', stages: [4] })))) end(scene, start)
+    const { at } = oneWave(scene, 4, isOnD)
+    expect(at(11_000)).toEqual([])
+    expect(at(11_001)).toHaveLength(1)
+  })
+
+  test('still waits for twice the median on the other machines, and prefers them for second attempts', () => {
+    const { at } = oneWave(afterLostRace(), 4, ({ peer }) => peer === 'a')
+    expect(at(20_000)).toEqual([])
+    expect(at(20_001).map(({ peer }) => peer)).toEqual([expect.stringMatching(/b|c/)])
+  })
+
+  test.each(['ended a long task in time', 'won a race'])('trusts a slow machine again that has %s', how => {
+    const scene = afterLostRace()
+    if (how === 'won a race') {
+      const { late, at } = oneWave(scene, 4, isOnD)
+      expect(at(15_000)).toHaveLength(1)
+      end(scene, late[0]!)
+    } else oneWave(scene, 4, () => false)
+    const { at } = oneWave(scene, 4, isOnD)
+    expect(at(20_000)).toEqual([])
+    expect(at(20_001)).toHaveLength(1)
+  })
+})
+
 describe('a map output that differs when it is recomputed', () => {
   const job = jobOf({ stages: [2, 2, 2] })
 
