@@ -4,6 +4,7 @@
  *
  * Read first: `errors.ts`, `transport.ts` and `deadline.ts`.
  */
+export * from './arrays.ts'
 export * from './time/backoff.ts'
 export * from './body.ts'
 export * from './time/clock.ts'

@@ -1,3 +1,4 @@
+import { pushAll } from '../../base/arrays.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { CheckedBlock, CheckedFile } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
@@ -83,7 +84,7 @@ export async function fsckText(mesh: MeshOperations, path: string, signal: Abort
   const sums = noSums()
   const lines: string[] = []
   for await (const file of checkFiles(mesh, path, { read: { signal }, sums }))
-    lines.push(...describeChecked(file, {}))
+    pushAll(lines, describeChecked(file, {}))
   return [...lines, describeSums(path, sums, await unresponsivePeers(mesh, signal))].join('\n')
 }
 

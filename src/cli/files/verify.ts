@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/index.ts'
+import { hasCode, pushAll } from '../../base/index.ts'
 import type { VerifiedBlock } from '../../dht/index.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
@@ -65,7 +65,7 @@ export async function verifyFiles(
   for (const { path } of files) {
     try {
       for await (const block of fs.verify(path, reading)) {
-        bad.push(...count(sums, path, block))
+        pushAll(bad, count(sums, path, block))
         progress.add(block.bytes)
       }
       sums.files++

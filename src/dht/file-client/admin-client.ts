@@ -1,4 +1,4 @@
-import { invariant, type AbortOptions } from '../../base/index.ts'
+import { invariant, pushAll, type AbortOptions } from '../../base/index.ts'
 import type { FileRequests, ReadOptions } from './file-requests.ts'
 import {
   namespaceExpunge,
@@ -53,7 +53,7 @@ export class AdminClient {
       const last = all.at(-1)
       const after = last === undefined ? {} : { startAfterMs: last.deletedMs }
       const { entries, more } = await this.#requests.ask(namespaceTrash, { ...head, ...after }, signal)
-      all.push(...entries)
+      pushAll(all, entries)
       if (!more || entries.length === 0) return all
     }
   }
@@ -287,8 +287,8 @@ export class AdminClient {
         signal,
       )
       const first = all[0]
-      if (head.token !== undefined && first !== undefined) first.blocks.push(...(writes[0]?.blocks ?? []))
-      else all.push(...writes)
+      if (head.token !== undefined && first !== undefined) pushAll(first.blocks, writes[0]?.blocks ?? [])
+      else pushAll(all, writes)
       startAt += head.token === undefined ? writes.length : (writes[0]?.blocks.length ?? 0)
       if (!more || writes.length === 0) return all
     }
@@ -354,7 +354,7 @@ export class AdminClient {
       const { files } = await this.#requests.ask(fileCheck, request, signal)
       const next = files[0]?.blocks ?? []
       if (next.length === 0) return
-      blocks.push(...next)
+      pushAll(blocks, next)
     }
   }
 

@@ -4,6 +4,7 @@ import {
   inParallel,
   invalidOption,
   invariant,
+  pushAll,
   Retries,
   WholeBody,
   type AbortOptions,
@@ -378,7 +379,7 @@ export class FileClient extends AdminClient {
         limit: Math.min(limit - all.length, PAGE_MAX),
       }
       const { entries, more } = await this.#requests.ask(namespaceLs, { path, ...head, ...page }, signal)
-      all.push(...entries)
+      pushAll(all, entries)
       if (!more || entries.length === 0) break
     }
     return all
@@ -510,7 +511,7 @@ export class FileClient extends AdminClient {
         continue
       }
       fileId = page.fileId
-      blocks.push(...page.places)
+      pushAll(blocks, page.places)
       if (!page.more || page.places.length <= 1) {
         return { fileId: page.fileId, sizeBytes: page.sizeBytes, format: page.format, partitions: blocks }
       }

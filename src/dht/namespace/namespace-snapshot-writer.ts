@@ -1,3 +1,4 @@
+import { pushAll } from '../../base/arrays.ts'
 import type { PeerId } from '../../base/index.ts'
 import type { HolderGroup } from './tree/holder-groups.ts'
 import {
@@ -172,7 +173,7 @@ class Writer {
       hashes.push(block.hash)
       const values = this.#block(block)
       if (!isNative(node, position)) values[0] = idOf(block)
-      row.push(...values)
+      pushAll(row, values)
     }
     return row
   }

@@ -1,4 +1,4 @@
-import { ShoalError, toWire } from '../../base/index.ts'
+import { minOf, ShoalError, toWire } from '../../base/index.ts'
 import type { NamespaceLimits } from '../config.ts'
 import type { NamespaceResult, SessionSeq } from './namespace-commands.ts'
 
@@ -49,7 +49,7 @@ export class SessionTable {
     session.seenMs = timeMs
     session.results.set(seq, result)
     if (session.results.size > this.#limits.resultsPerSessionMax) {
-      const oldest = Math.min(...session.results.keys())
+      const oldest = minOf(session.results.keys())
       session.results.delete(oldest)
       session.forgottenSeq = Math.max(session.forgottenSeq, oldest)
     }

@@ -65,7 +65,7 @@ export class RepairReports {
 
   /** Requeues the changes of the pending command. */
   refused(): void {
-    this.#changes.unshift(...this.#inFlight)
+    this.#changes = this.#inFlight.concat(this.#changes)
     this.#inFlight = []
   }
 

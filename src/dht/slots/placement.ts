@@ -1,3 +1,4 @@
+import { maxOf, pushAll } from '../../base/arrays.ts'
 import type { PeerId } from '../../base/index.ts'
 import { Rendezvous, type RingPeer } from './ring.ts'
 
@@ -130,7 +131,10 @@ class Planner {
         sum + Math.max(0, Math.floor(targets.get(peerId)! + 1e-6) - this.#loads.get(peerId)!),
       0,
     )
-    return Math.max(lacking, ...levels.map(level => this.#misplaced(level, replication)))
+    return maxOf(
+      levels.map(level => this.#misplaced(level, replication)),
+      lacking,
+    )
   }
 
   /**
@@ -191,7 +195,10 @@ class Planner {
     // The domain limits fit all replicas, so only quarantined peers can leave a position unfillable. A second replica
     // in one domain is then better than a missing one.
     if (candidates.length === 0) {
-      candidates.push(...this.#topology.takers.filter(peer => !owners.includes(peer.peerId)))
+      pushAll(
+        candidates,
+        this.#topology.takers.filter(peer => !owners.includes(peer.peerId)),
+      )
     }
     let best: RingPeer | undefined
     let bestScore = -1

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
-import { hasCode, inParallel, invariant, type BlockId } from '../../base/index.ts'
+import { hasCode, inParallel, invariant, maxOf, minOf, type BlockId } from '../../base/index.ts'
 import { CHUNK_BYTES, corruptReplica, encodeChecksums } from './block-file.ts'
 import type { SmallBlock, SmallReadProgress, StoredBlock } from './block-store.ts'
 import {
@@ -287,8 +287,8 @@ export class BlockPacks {
   async #records(places: readonly RecordLocation[]): Promise<Uint8Array[]> {
     const { name } = places[0]!.pack
     const spans = places.map(place => ({ start: place.offset, end: place.offset + recordBytes(place) }))
-    const first = Math.min(...spans.map(({ start }) => start))
-    const bytes = Buffer.alloc(Math.max(...spans.map(({ end }) => end)) - first)
+    const first = minOf(spans.map(({ start }) => start))
+    const bytes = Buffer.alloc(maxOf(spans.map(({ end }) => end)) - first)
     await using file = await this.#disk.fs.open(this.#pathOf(name), 'r')
     await readFully(file, bytes, first)
     return spans.map(({ start, end }) => bytes.subarray(start - first, end - first))

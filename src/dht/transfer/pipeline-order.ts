@@ -1,3 +1,4 @@
+import { maxOf } from '../../base/arrays.ts'
 import type { PeerId } from '../../base/index.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 
@@ -21,7 +22,7 @@ export function pipelineOrder(
     .flatMap(zone => grouped(zone, 'host').flat())
     .slice(1)
   const links = new Map(owners.map(peer => [peer, transport.linkTo(peer)]))
-  const best = Math.max(...links.values().map(link => link?.bytesPerSecond ?? 0))
+  const best = maxOf(links.values().map(link => link?.bytesPerSecond ?? 0))
   const rank = (peer: PeerId): number => {
     const link = links.get(peer)
     if (link === undefined) return transport.isUnreachable?.(peer) === false ? 0 : 2

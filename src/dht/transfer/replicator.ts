@@ -1,4 +1,12 @@
-import { invariant, ShoalError, slowdown, toWire, type BlockId, type PeerId } from '../../base/index.ts'
+import {
+  invariant,
+  pushAll,
+  ShoalError,
+  slowdown,
+  toWire,
+  type BlockId,
+  type PeerId,
+} from '../../base/index.ts'
 import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { ACK_BYTES, type ReplicaOutcome } from '../messages/block-messages.ts'
 import { Tee } from './tee.ts'
@@ -171,7 +179,11 @@ export class Replicator {
     for (const { peers, isPipeline, controller } of this.#routes) {
       controller.abort(error)
       // A pipeline gets no outcome: if only this peer is stopping, its predecessor takes the pipeline over.
-      if (!isPipeline) this.#outcomes.push(...peers.map(peer => failureOf(peer, error)))
+      if (!isPipeline)
+        pushAll(
+          this.#outcomes,
+          peers.map(peer => failureOf(peer, error)),
+        )
     }
     this.#routes.clear()
     this.#settle()
@@ -205,7 +217,7 @@ export class Replicator {
     const outcomes = route.peers.flatMap(peer => reported.find(outcome => outcome.peer === peer) ?? [])
     if (first !== undefined && outcomes[0]?.peer !== first)
       outcomes.unshift({ peer: first, code: 'BAD_MESSAGE', reason: 'its reply says nothing of its replica' })
-    this.#outcomes.push(...outcomes)
+    pushAll(this.#outcomes, outcomes)
     for (const other of this.#routes) other.stalledMs = 0
     // Pipeline recovery: the downstream peers have all acknowledged bytes, and are waiting for the rest.
     const rest = route.peers.filter(peer => !outcomes.some(outcome => outcome.peer === peer))

@@ -3,6 +3,7 @@ import {
   bodyOf,
   collect,
   hasCode,
+  pushAll,
   raceAbort,
   ShoalError,
   withStallTimeout,
@@ -42,7 +43,7 @@ export class SmallBatch {
     if (this.#bytes + bytes > SMALL_READS.bytes || this.blocks.length + blocks.length > SMALL_READS.blocks)
       return 'full'
     this.#bytes += bytes
-    this.blocks.push(...blocks)
+    pushAll(this.blocks, blocks)
     return 'added'
   }
 }

@@ -2,7 +2,7 @@ import { open, readFile, unlink, type FileHandle } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'
-import { pack, ShoalError, unpack } from '../../base/index.ts'
+import { pack, pushAll, ShoalError, unpack } from '../../base/index.ts'
 import type { OpenFile } from './disk-space.ts'
 import { peerId } from '../messages.ts'
 import type { RaftEntry } from '../raft/raft-types.ts'
@@ -210,7 +210,7 @@ export class LogSegment {
       this.#offsets.push(this.#sizeBytes)
       this.#sizeBytes += record.byteLength
     }
-    this.#unsynced.push(...records)
+    pushAll(this.#unsynced, records)
   }
 
   /**

@@ -1,3 +1,4 @@
+import { pushAll } from '../../base/arrays.ts'
 import type { PersistEffect, RaftEffect, RaftEntry } from './raft-types.ts'
 
 export type PersistDraft = Omit<PersistEffect, 'type' | 'seq'>
@@ -89,16 +90,16 @@ export class RaftOutbox {
     const draft = this.#draft
     const effects: RaftEffect[] = []
     // A message of a term that is not on disk must wait for it.
-    if (draft?.hardState === undefined) effects.push(...this.#early)
+    if (draft?.hardState === undefined) pushAll(effects, this.#early)
     if (draft !== undefined) {
       const seq = ++this.#seq
       this.#flushes.push({ seq, lastIndex, hardState: hasHardState(draft), sinceMs: nowMs })
       effects.push({ type: 'persist', seq, ...draft })
     }
-    if (draft?.hardState !== undefined) effects.push(...this.#early)
-    effects.push(...this.#late)
+    if (draft?.hardState !== undefined) pushAll(effects, this.#early)
+    pushAll(effects, this.#late)
     if (committed.length > 0) effects.push({ type: 'apply', entries: committed })
-    effects.push(...this.#afterApply)
+    pushAll(effects, this.#afterApply)
     this.#early = []
     this.#late = []
     this.#afterApply = []

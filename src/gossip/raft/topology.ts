@@ -1,3 +1,4 @@
+import { maxOf } from '../../base/arrays.ts'
 import type { PeerId } from '../../base/index.ts'
 import type { LivePeer } from './live-peer.ts'
 
@@ -54,6 +55,9 @@ export class Topology {
 
 /** Evenness counts because three of five voters in one failure domain would take the quorum with them. */
 function spreadOver(domains: ReadonlyMap<string, readonly LivePeer[]>): number {
-  const mostInOne = Math.max(1, ...domains.values().map(({ length }) => length))
+  const mostInOne = maxOf(
+    domains.values().map(({ length }) => length),
+    1,
+  )
   return domains.size + 1 / mostInOne
 }

@@ -1,3 +1,4 @@
+import { maxOf } from '../../base/arrays.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
@@ -176,8 +177,8 @@ function commonNumber(types: readonly DataType[]): DataType | undefined {
     return DOUBLE
   const exact = types.filter(type => type.kind === 'decimal' || type.kind === 'integer')
   if (exact.length < types.length) return undefined
-  const scale = Math.max(...exact.map(scaleOf))
-  return decimalType(Math.min(Math.max(...exact.map(wholeDigitsOf)) + scale, DECIMAL_DIGITS_MAX), scale)
+  const scale = maxOf(exact.map(scaleOf))
+  return decimalType(Math.min(maxOf(exact.map(wholeDigitsOf)) + scale, DECIMAL_DIGITS_MAX), scale)
 }
 
 /** The writer has no unsigned integers. Inference finds a number type for a column of them, but makes JSON of a list. */

@@ -1,3 +1,4 @@
+import { pushAll } from '../../base/arrays.ts'
 import {
   containsKind,
   containsType,
@@ -70,7 +71,7 @@ export class CommonNumbers {
       const casts: Cast[] = []
       for (const group of await combinedIn(site, scope, this.#types, values => this.#mayLosePlaces(values)))
         if (this.#mayLosePlaces(group) || (isUnion && this.#mayLoseDigits(group)))
-          casts.push(...(await this.#castsOf(group, scope, isUnion)))
+          pushAll(casts, await this.#castsOf(group, scope, isUnion))
       if (casts.length === 0) continue
       if (isOperation) pinSortKeys(site)
       await this.#apply(casts, scope)

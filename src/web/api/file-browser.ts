@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { textBytes } from '../../base/content/text-bytes.ts'
-import { hasCode } from '../../base/index.ts'
+import { hasCode, pushAll } from '../../base/index.ts'
 import type { FileEntry } from '../../dht/client.ts'
 import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
@@ -60,7 +60,7 @@ async function entriesOf(
     if (isPartial) break
     const matches = page.filter(({ name }) => hasText(name, filter))
     if (sort === 'size') await addFolderSizes(fs, matches, read)
-    found.push(...matches)
+    pushAll(found, matches)
     if (page.length < limit) break
     startAfter = page.at(-1)?.name
     await setImmediate()

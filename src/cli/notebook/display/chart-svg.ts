@@ -1,3 +1,4 @@
+import { maxOf } from '../../../base/arrays.ts'
 import { scaleOf, type Scale } from './chart-scale.ts'
 import { CHAR_PIXELS, colorOf, hasLegend, hasSlantedLabels, type Chart } from './chart.ts'
 import { element, type Markup } from './markup.ts'
@@ -124,7 +125,7 @@ function text(words: string, x: number, y: number, anchor: string, degrees = 0):
 }
 
 function widest(labels: readonly string[]): number {
-  return Math.ceil(CHAR_PIXELS * Math.max(...labels.map(label => short(label).length)))
+  return Math.ceil(CHAR_PIXELS * maxOf(labels.map(label => short(label).length)))
 }
 
 function short(label: string): string {

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { maxOf } from '../../../base/arrays.ts'
 import { isTemporal } from '../../../base/temporal.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
@@ -79,7 +80,7 @@ function columnOf(
   const texts = [name, ...values].map(value =>
     shortened(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
   )
-  return { texts, side: isNumeric ? 'right' : 'left', width: Math.max(...texts.map(text => text.length)) }
+  return { texts, side: isNumeric ? 'right' : 'left', width: maxOf(texts.map(text => text.length)) }
 }
 
 /** Formats a value for a table cell or a label. */

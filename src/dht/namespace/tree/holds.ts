@@ -1,4 +1,4 @@
-import { invariant, type FileId } from '../../../base/index.ts'
+import { invariant, pushAll, type FileId } from '../../../base/index.ts'
 import type { DirectoryNode, FileNode, TreeNode } from './nodes.ts'
 
 /**
@@ -38,7 +38,7 @@ export class Holds {
         this.#counts.set(fileId, others)
         continue
       }
-      freed.push(...(this.#removed.get(fileId) ?? []))
+      pushAll(freed, this.#removed.get(fileId) ?? [])
       this.#counts.delete(fileId)
       this.#removed.delete(fileId)
     }

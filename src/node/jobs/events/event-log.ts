@@ -3,7 +3,7 @@ import { appendFile, mkdir, readdir, readFile, rename, rm, stat, truncate, write
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { zstdCompress, zstdDecompress } from 'node:zlib'
-import { toWire, Waiters, type Logger } from '../../../base/index.ts'
+import { pushAll, toWire, Waiters, type Logger } from '../../../base/index.ts'
 import type { JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG } from '../../config.ts'
 
@@ -234,7 +234,7 @@ export class EventLog implements AsyncDisposable {
     for (const [jobId, job] of this.#open) {
       if (!job.ended || !this.#mayShareFile(jobId, job)) continue
       this.#open.delete(jobId)
-      some.push(...job.events)
+      pushAll(some, job.events)
       if (some.length >= EVENT_LOG.writeEventsMax) await write()
     }
     await write()
@@ -356,7 +356,10 @@ export class EventLog implements AsyncDisposable {
       const end = mayBeShort ? all.length : lineEnd(all, start + bytesMax)
       const text = all.toString('utf8', start, end)
       // A killed peer may have written half of its last line.
-      lines.push(...text.split('\n').filter(line => line.includes(mine) && line.endsWith('}')))
+      pushAll(
+        lines,
+        text.split('\n').filter(line => line.includes(mine) && line.endsWith('}')),
+      )
       if (end < all.length) return { lines, more: true }
     }
     return { lines, more: false }

@@ -1,5 +1,13 @@
 import { setImmediate } from 'node:timers/promises'
-import { asPeerId, collect, hasCode, ShoalError, sleep, type AbortOptions } from '../../../base/index.ts'
+import {
+  asPeerId,
+  collect,
+  hasCode,
+  pushAll,
+  ShoalError,
+  sleep,
+  type AbortOptions,
+} from '../../../base/index.ts'
 import {
   compareJobEvents,
   JOB_EVENT_VERSION,
@@ -110,7 +118,7 @@ async function gather(
   const last = events.at(-1) ?? after
   const isOpen = last !== undefined && events.at(-1)?.type !== 'job-ended'
   if (isOpen && !answers.some(answer => answer?.leads === last.term))
-    events.push(...lostEnd(await listed(access, jobId, options), last))
+    pushAll(events, lostEnd(await listed(access, jobId, options), last))
   return { events, silent, leader }
 }
 
@@ -152,7 +160,7 @@ async function ask(
       const reply = await access.callPeer(asPeerId(peer), jobEvents, head, options)
       const bytes = await collect(reply.body, JOB_EVENTS.acceptedBytesMax)
       const some = await parseIncrementally(Buffer.from(bytes))
-      events.push(...some)
+      pushAll(events, some)
       const last = some.at(-1)
       if (!reply.head.more || last === undefined) return { events, leads: reply.head.leads }
       cursor = { term: last.term, seq: last.seq }
@@ -170,7 +178,7 @@ export async function parseIncrementally(lines: Buffer): Promise<JobEvent[]> {
   for (let start = 0; start < lines.length;) {
     if (start > 0) await setImmediate()
     const end = lines.indexOf('\n', start + JOB_EVENTS.parsedBytes) + 1 || lines.length
-    events.push(...parseJobEvents(lines.toString('utf8', start, end)))
+    pushAll(events, parseJobEvents(lines.toString('utf8', start, end)))
     start = end
   }
   return events

@@ -1,3 +1,4 @@
+import { pushAll } from '../../../base/arrays.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { FileNames } from '../../../base/output-layout.ts'
 import { encodeRows } from '../../../rows/index.ts'
@@ -83,7 +84,7 @@ export function namedPart(writer: StreamFunction, ending: string, isPacked: bool
     }
     const held: unknown[] = [{ file: partName(partition, ending) }]
     for await (const written of writer(watched(), partition, ...rest)) {
-      held.push(...written)
+      pushAll(held, written)
       if (hasRows) yield held.splice(0)
     }
   }

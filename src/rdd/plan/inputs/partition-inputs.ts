@@ -1,3 +1,4 @@
+import { pushAll } from '../../../base/arrays.ts'
 import { narrowAncestry } from '../plan-graph.ts'
 import { blocksRead, blocksWithin } from './file-layout.ts'
 import { ofPart } from '../fragment.ts'
@@ -23,15 +24,15 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
   for (const { node: id, partition: index } of narrowAncestry(plan, { node: root, partition })) {
     const node = plan.nodes[id]!
     if (node.cached) inputs.cached.push({ fingerprint: node.fingerprint, partition: index })
-    if (node.op === 'parallelize') inputs.blocks.push(...blockIdsOf(node.slices[index]))
+    if (node.op === 'parallelize') pushAll(inputs.blocks, blockIdsOf(node.slices[index]))
     if (node.op === 'textFile') {
       const split = node.splits[index]
       for (const { packed, blockId } of split === undefined ? [] : piecesOf(split))
-        inputs.blocks.push(...(packed?.map(block => block.blockId) ?? [blockId]))
+        pushAll(inputs.blocks, packed?.map(block => block.blockId) ?? [blockId])
     }
     if (node.op === 'files') {
       for (const range of node.parts[index] ?? [])
-        inputs.blocks.push(...blocksRead(node.files[range.file]!, range))
+        pushAll(inputs.blocks, blocksRead(node.files[range.file]!, range))
     }
     const planned = node.op === 'fragment' ? node.fragment.peers?.[index] : undefined
     if (planned !== undefined) inputs.planned ??= planned
@@ -40,9 +41,9 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
       inputs.share ??= []
       for (const range of ofPart(source.ranges, index)) {
         const file = source.scan.files[range.file]!
-        inputs.share.push(...blocksWithin(file, range))
+        pushAll(inputs.share, blocksWithin(file, range))
         const footer = source.scan.format === 'parquet' ? file.blocks.slice(-1) : []
-        inputs.blocks.push(...blocksRead(file, range), ...footer.map(({ blockId }) => blockId))
+        pushAll(inputs.blocks, [...blocksRead(file, range), ...footer.map(({ blockId }) => blockId)])
       }
     }
   }

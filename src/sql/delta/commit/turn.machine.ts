@@ -1,3 +1,5 @@
+import { maxOf } from '../../../base/arrays.ts'
+
 /**
  * Decides how long a writer waits for the reservations of others. A reservation is named `_reservation-RANK-ID.N`,
  * and they take turns in name order. Its owner increments N as a heartbeat, so no clocks are compared.
@@ -23,7 +25,7 @@ export function ticketOf(name: string): string {
 /** A ticket that follows all of these reservations. */
 export function nextTicket(names: readonly string[], id: string): string {
   const ranks = names.map(name => Number.parseInt(name.slice(RESERVATION_PREFIX.length)) || 0)
-  return `${RESERVATION_PREFIX}${String(Math.max(0, ...ranks) + 1).padStart(12, '0')}-${id}`
+  return `${RESERVATION_PREFIX}${String(maxOf(ranks, 0) + 1).padStart(12, '0')}-${id}`
 }
 
 /** The reservations, among the names of a log, that come before a ticket. Without a ticket, all do. */

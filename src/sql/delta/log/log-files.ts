@@ -1,3 +1,4 @@
+import { minOf } from '../../../base/arrays.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
@@ -95,7 +96,7 @@ export function segmentOf(listing: LogListing, version: number): LogSegment | un
 export function missingVersion(table: string, listing: LogListing, version: number): ShoalError {
   const { commits, checkpoints, latest = 0 } = listing
   const start = checkpointAt(listing, version) ?? -1
-  const oldest = commits.has(0) ? 0 : Math.min(...checkpoints.keys())
+  const oldest = commits.has(0) ? 0 : minOf(checkpoints.keys())
   if (version > latest || (version < oldest && oldest <= latest))
     return new ShoalError(
       'NOT_FOUND',

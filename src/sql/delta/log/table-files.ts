@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { pushAll } from '../../../base/arrays.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
@@ -67,6 +68,6 @@ export async function inBatches<Item, Result>(
 ): Promise<Result[]> {
   const results: Result[] = []
   for (let at = 0; at < items.length; at += REQUESTS_AT_ONCE)
-    results.push(...(await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request))))
+    pushAll(results, await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request)))
   return results
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
+import { pushAll } from '../../../base/arrays.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ignoring, invariant } from '../../../base/errors.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
@@ -248,7 +249,10 @@ export class Transaction implements Disposable {
   /** Records the tables that a query of this transaction has read. */
   addReads(tables: readonly TableVersion[]): void {
     const own = `${this.#path}/`
-    this.reads.push(...tables.filter(({ isLatest, path }) => isLatest && posix.normalize(`${path}/`) === own))
+    pushAll(
+      this.reads,
+      tables.filter(({ isLatest, path }) => isLatest && posix.normalize(`${path}/`) === own),
+    )
   }
 
   /** The files written so far, as a table that queries can read before the commit. */

@@ -1,3 +1,4 @@
+import { minOf } from '../../../base/arrays.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -186,7 +187,7 @@ async function expiredLogFiles(
     const content = await files.store.read(`${snapshot.path}/${path}`, options)
     return content === undefined ? Infinity : (commitInfoOf(actionsOf(path, content)).readVersion ?? 0)
   })
-  const version = checkpointAt(old, Math.min(snapshot.version, ...readVersions)) ?? 0
+  const version = checkpointAt(old, minOf(readVersions, snapshot.version)) ?? 0
   const expired = entries.filter(({ name }) => /^\d{20}\./.test(name) && name < paddedVersion(version))
   // This fails for a damaged checkpoint, which only the earlier commits could replace.
   if (expired.length > 0) await loadSnapshot(files, snapshot.path, { ...options, version })

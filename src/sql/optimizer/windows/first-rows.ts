@@ -7,6 +7,7 @@
  *   each task: SELECT id, k, ts FROM t QUALIFY rank() OVER (PARTITION BY k ORDER BY ts) <= 3
  *   by key:    SELECT id FROM those QUALIFY rank() OVER (PARTITION BY k ORDER BY ts) = 3
  */
+import { maxOf } from '../../../base/arrays.ts'
 import { DOUBLE, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { folded, identifier, nameList, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import { windowsOf } from '../../parser/functions.ts'
@@ -205,6 +206,7 @@ function isUneven(relation: Exchange, context: SelectRuleContext): boolean {
   if (cut.by !== 'hash') return true
   const weight = weightOf(relation, columns)
   const mean = weight / cut.buckets
-  const excess = (weight * Math.max(0, ...bucketRows.map(([, count]) => count))) / rows - mean
+  const counts = bucketRows.map(([, count]) => count)
+  const excess = (weight * maxOf(counts, 0)) / rows - mean
   return excess > fitBytes(context) / 2 || (excess > mean / 2 && isHeavy(excess, context))
 }

@@ -1,3 +1,4 @@
+import { maxOf } from '../../../base/arrays.ts'
 import type { MapRange } from '../../../rdd/plan/task.ts'
 
 /** Decides which tasks of a shuffle join are split, and where. All amounts are weights: estimated bytes in memory. */
@@ -50,7 +51,7 @@ export function splitsOf(tasks: readonly TaskShare[][], threshold: number): (Tas
     )
     const ranges = rangesWithin(byMap, capacity)
     // The step lasts as long as its fullest task, or as an even share of all work, which the repeats increase.
-    const fullest = repeated + Math.max(...ranges.map(range => sumIn(byMap, range)))
+    const fullest = repeated + maxOf(ranges.map(range => sumIn(byMap, range)))
     const even = mean + ((ranges.length - 1) * repeated) / loads.length
     return Math.max(fullest, even) <= DURATION_MAX * load ? { input, ranges } : undefined
   })
@@ -64,7 +65,7 @@ export function oversizedInput(tasks: readonly TaskShare[][], fitBytes: number):
   const amounts = tasks.map(shares => shares.map(({ byMap }) => sum(byMap)))
   const found = tasks[0]!.findIndex(({ isDivisible }, input) => {
     const own = amounts.map(each => each[input]!)
-    const isOversized = Math.max(...own) > Math.max(fitBytes, (SKEWED_TIMES * sum(own)) / own.length)
+    const isOversized = maxOf(own) > Math.max(fitBytes, (SKEWED_TIMES * sum(own)) / own.length)
     return isDivisible && isOversized && amounts.every(each => sum(each) - each[input]! <= fitBytes)
   })
   return found === -1 ? undefined : found

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { pushAll } from '../../../base/arrays.ts'
 import { badContent, optionNeeded } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
@@ -264,7 +265,10 @@ export class CheckedScan {
       const staging = this.files.find(file => file.path === path)
       if (staging?.split !== undefined) {
         const within = await this.over(await staging.split()).#mismatches(database, wanted)
-        mismatches.push(...within.filter(({ check }) => nameOf(check) === nameOf(each.check)))
+        pushAll(
+          mismatches,
+          within.filter(({ check }) => nameOf(check) === nameOf(each.check)),
+        )
       } else if (staging !== undefined)
         mismatches.push({ ...each, staging, value, isParsed: isParsed === 'true' })
     }

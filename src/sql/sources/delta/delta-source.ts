@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { LRUCache } from 'lru-cache'
+import { pushAll } from '../../../base/arrays.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { BIGINT, VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
@@ -236,7 +237,7 @@ async function groupsOf(
       splits.push({ ...wholeSplit(file, index, rowCountOf(add)), bounds: boundsOf(add) })
     else {
       const own = columnsBySchema.getOrInsertComputed(footer.schema, () => columnsOf(file, footer))
-      splits.push(...groups.add(file, index, footer, own, true))
+      pushAll(splits, groups.add(file, index, footer, own, true))
     }
   }
   return { found, groups, splits, columnCount: stored.length }

@@ -1,3 +1,4 @@
+import { pushAll } from '../../../base/arrays.ts'
 import { bodyOf } from '../../../base/body.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { Database } from '../../duckdb/database.ts'
@@ -85,7 +86,7 @@ export async function inspectEach<T>(
   const found: T[] = []
   const waiting: InspectedFile[] = []
   const inspectWaiting = async (): Promise<number> =>
-    found.push(...(await Promise.all(waiting.splice(0).map(inspect))))
+    pushAll(found, await Promise.all(waiting.splice(0).map(inspect)))
   for await (const file of prefetched(inspection, inspection.files, firstBytes))
     if (waiting.push(file) === FILES_AT_ONCE) await inspectWaiting()
   await inspectWaiting()

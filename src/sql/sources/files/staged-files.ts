@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { appendFileSync, existsSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LRUCache } from 'lru-cache'
+import { pushAll } from '../../../base/arrays.ts'
 import { isUnsplittable, utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import { skipsRows, type Scan, type ScannedFile } from '../../../rdd/plan/fragment.ts'
@@ -74,7 +75,10 @@ export async function stageParquet(
   const firstRows = skipsRows(file) ? undefined : host.firstRows
   for (const group of groups) {
     const all = firstRows === undefined ? group.chunks : await firstPages(source, group, firstRows)
-    chunks.push(...all.filter(({ column }) => columns.has(column)))
+    pushAll(
+      chunks,
+      all.filter(({ column }) => columns.has(column)),
+    )
   }
   const [only, other] = file.blocks
   const mayLink = other === undefined && groups.length === footer.groups.length && !footer.isCorrected

@@ -1,3 +1,4 @@
+import { maxOf } from '../../../base/arrays.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import {
   containsKind,
@@ -90,7 +91,7 @@ function withDoubles(type: DataType): DataType {
  */
 function withLargestScale(type: DataType, others: readonly FileType[]): DataType {
   if (type.kind !== 'decimal') return type
-  const scale = Math.max(...others.map(other => scaleOf(other.type)))
+  const scale = maxOf(others.map(other => scaleOf(other.type)))
   return type.precision - type.scale + scale > DECIMAL_DIGITS_MAX
     ? decimalType(DECIMAL_DIGITS_MAX, scale)
     : type

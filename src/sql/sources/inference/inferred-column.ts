@@ -1,3 +1,4 @@
+import { pushAll } from '../../../base/arrays.ts'
 import { DOUBLE, HUGEINT, TIMESTAMP, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Database } from '../../duckdb/database.ts'
@@ -60,7 +61,7 @@ export async function classesOf(
     const sampled: InferredColumn[] = []
     const branches: string[] = []
     for (const [sql, alike] of Map.groupBy(unsorted, inferred => classify(inferred, 'v')))
-      branches.push(`WHEN n < ${sampled.push(...alike)} THEN ${sql}`)
+      branches.push(`WHEN n < ${pushAll(sampled, alike)} THEN ${sql}`)
     const isNested = sampled.some(({ path }) => path.length > 0)
     const values = sampled.map(({ column, path }) =>
       isNested ? leavesAt(path, identifier(column)) : identifier(column),

@@ -1,3 +1,4 @@
+import { maxOf } from '../../../base/arrays.ts'
 import {
   BIGINT,
   BOOLEAN,
@@ -263,7 +264,7 @@ async function exactType(inferredColumns: readonly InferredColumn[], database: D
   const all = [...(await classesOf(inferredColumns, digitsOf, database)).values()].flatMap(classes => [
     ...classes.keys(),
   ])
-  const most = (part: number): number => Math.max(...all.map(name => Number(name.split(' ')[part])))
+  const most = (part: number): number => maxOf(all.map(name => Number(name.split(' ')[part])))
   const wholeDigits = most(0)
   const scale = most(1)
   if (wholeDigits + scale > DECIMAL_DIGITS_MAX) return VARCHAR

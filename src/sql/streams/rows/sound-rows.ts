@@ -1,3 +1,4 @@
+import { pushAll } from '../../../base/arrays.ts'
 import { fromWire } from '../../../base/errors.ts'
 import { counted } from '../../../base/units.ts'
 import { derived, type Dataset } from '../../../rdd/dataset/dataset.ts'
@@ -135,7 +136,10 @@ export async function soundRows(
     parts = [kept]
     if (kept.summaries.some(({ repeatable }) => repeatable > 0))
       parts.push(await compute(checked.resume!(kept.lineage, rules)))
-    all.push(...parts.flatMap(part => part.summaries))
+    pushAll(
+      all,
+      parts.flatMap(part => part.summaries),
+    )
   }
   const odd = all.flatMap(summary => summary.odd)
   const stop = all.find(summary => summary.stop !== undefined)?.stop

@@ -1,3 +1,4 @@
+import { maxOf } from '../../../base/arrays.ts'
 import type { MeshHistory } from '../../api/api-types.ts'
 import { periodsOf } from '../model/mesh-snapshot.ts'
 import { el, type Child } from '../parts/el.ts'
@@ -53,7 +54,10 @@ export function sparklinesOf({ events, peers, nowMs }: MeshHistory, startMs: num
     startMs,
     nowMs,
   )
-  const missingMax = Math.max(1, ...copies.map(({ event }) => event.underReplicated))
+  const missingMax = maxOf(
+    copies.map(({ event }) => event.underReplicated),
+    1,
+  )
   const missing = copies.map(({ event, fromMs, toMs }) =>
     box([x(fromMs), HEIGHT], x(toMs) - x(fromMs), (-20 * event.underReplicated) / missingMax),
   )

@@ -1,4 +1,5 @@
 import { useRef, useState } from 'preact/hooks'
+import { minOf } from '../../../base/arrays.ts'
 import type { Child } from './el.ts'
 import { playButton } from './frames.ts'
 import { useFrames, useQueryParam, prefersReducedMotion } from './hooks.ts'
@@ -39,7 +40,7 @@ export function usePlayer(
       stoodMs.current += passedMs
       if (stoodMs.current < STEP_MS) return
       stoodMs.current = 0
-      nextMs = Math.min(...stops.filter(stop => stop > atMs))
+      nextMs = minOf(stops.filter(stop => stop > atMs))
     }
     if (nextMs >= toMs) seek(toMs)
     else choose(nextMs)

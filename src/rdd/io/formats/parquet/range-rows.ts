@@ -1,4 +1,5 @@
 import { parquetSchema, type RowGroup } from 'hyparquet'
+import { minOf } from '../../../../base/arrays.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import { mayMatch } from '../../../plan/inputs/may-match.ts'
 import { decodeCondition } from '../../../plan/inputs/planned-condition.ts'
@@ -52,7 +53,7 @@ function beginningOf({ columns }: RowGroup): number {
     // Some writers say 0 for no dictionary.
     meta === undefined ? [] : [Number(meta.dictionary_page_offset || meta.data_page_offset)],
   )
-  return offsets.length === 0 ? 0 : Math.min(...offsets)
+  return offsets.length === 0 ? 0 : minOf(offsets)
 }
 
 /** The row groups that have rows, and begin in the range. */
