@@ -12,6 +12,7 @@ import {
   count,
   fileId,
   format,
+  ignoredCodes,
   path,
   peerId,
   seam,
@@ -80,7 +81,7 @@ const token = z.string().min(1).max(64).exactOptional()
 const name = z.string().min(1).max(255)
 const limit = z.int().positive().nullable().exactOptional()
 
-const namespaceCommand = z.discriminatedUnion('type', [
+const singleCommand = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('mkdir'),
     path,
@@ -375,7 +376,28 @@ const namespaceCommand = z.discriminatedUnion('type', [
   /** Drops the writes whose lease has expired by the entry's log time. The leader proposes it periodically. */
   z.object({ type: z.literal('expire-leases'), session }),
 ])
-export type NamespaceCommand = z.infer<typeof namespaceCommand>
+export type SingleCommand = z.infer<typeof singleCommand>
+
+/** The commands that a batch may hold. Nothing outside the namespace fences them, or waits for their files. */
+const BATCHED_TYPES: ReadonlySet<SingleCommand['type']> = new Set([
+  'mkdir',
+  'mv',
+  'rename',
+  'rm',
+  'move-unchanged',
+  'set-replication',
+  'set-attributes',
+  'touch',
+])
+
+/** Applies commands in order, and stops at the first that is refused with a code that is not `ignored`. */
+const batchCommand = z.object({
+  type: z.literal('batch'),
+  commands: z.array(singleCommand.refine(({ type }) => BATCHED_TYPES.has(type))).max(BATCH_FILES_MAX),
+  ignored: ignoredCodes,
+  session,
+})
+export type NamespaceCommand = SingleCommand | z.infer<typeof batchCommand>
 
 /** Many changes in one log entry; peer ids are named once (a row costs about 10 bytes, all 4,096 fit in 64 KiB). */
 const batch = z.object({
@@ -404,6 +426,7 @@ export type SlotCommand = z.infer<typeof slotCommand>
 
 /** Validates a remote command; a mismatch is answered with BAD_MESSAGE. Unknown fields are dropped. */
 export const dhtCommandSchema: z.ZodType<NamespaceCommand | SlotCommand> = z.discriminatedUnion('type', [
-  ...namespaceCommand.options,
+  ...singleCommand.options,
+  batchCommand,
   slotCommand,
 ])

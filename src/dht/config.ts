@@ -15,11 +15,11 @@ export const SMALL_READS = {
   bytes: 1024 * 1024,
 } as const
 
-/** Small files in one request of a client and in one log entry, and small blocks in one request to their owner. */
+/** Small files, changes or lookups in one request of a client and in one log entry, and small blocks in one request to their owner. */
 export const BATCH_FILES_MAX = 100
 /** Total content size of a batch of small files. */
 export const BATCH_BYTES_MAX = 1_048_576
-/** Total path size of a batch of small files, so that the log entry fits with 16 holders for each file. */
+/** Total path size of a batch, so that the log entry fits with 16 holders for each file. */
 export const BATCH_PATHS_BYTES_MAX = 65_536
 /** Fewer blocks for one peer are sent singly and stored as separate files, which workers can read directly. */
 export const PACK_BLOCKS_MIN = 4

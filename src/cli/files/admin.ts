@@ -1,4 +1,10 @@
 import { invalidOption } from '../../base/errors.ts'
+import {
+  FileClient,
+  namespaceSetAttributes,
+  namespaceSetReplication,
+  namespaceTouch,
+} from '../../dht/client.ts'
 import { permanentPeers } from '../../node/control.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
@@ -101,8 +107,9 @@ export async function setReplication(
   { fs, json, signal, expandPaths }: FileContext,
 ): Promise<void> {
   let files = 0
-  for (const path of await expandPaths(patterns))
-    files += (await fs.setReplication(path, replicas, { recursive, signal })).files
+  const requests = (await expandPaths(patterns)).map(path => ({ path, replication: replicas, recursive }))
+  for await (const [, reply] of FileClient.changeEach(fs, namespaceSetReplication, requests, { signal }))
+    files += reply.files
   if (json) printJson({ files, replication: replicas })
   else print(`replication factor set to ${replicas} for ${counted(files, 'file')}`)
 }
@@ -135,8 +142,9 @@ async function setAttributes(
 ): Promise<void> {
   await withFiles(settings, async ({ fs, signal, expandPaths }) => {
     let entries = 0
-    for (const path of await expandPaths(patterns))
-      entries += (await fs.setAttributes(path, attributes, { signal })).entries
+    const requests = (await expandPaths(patterns)).map(path => ({ path, ...attributes }))
+    for await (const [, reply] of FileClient.changeEach(fs, namespaceSetAttributes, requests, { signal }))
+      entries += reply.entries
     if (settings.json) printJson({ entries })
   })
 }
@@ -165,8 +173,9 @@ export async function touch(
   const how = { create, ...(time !== undefined && { modifiedMs: touchTime(time) }) }
   await withFiles(settings, async ({ fs, signal, expandPaths }) => {
     const all = []
-    for (const path of await expandPaths(paths))
-      all.push({ path, ...(await fs.touch(path, { ...how, signal })) })
+    const requests = (await expandPaths(paths)).map(path => ({ path, ...how }))
+    for await (const [{ path }, reply] of FileClient.changeEach(fs, namespaceTouch, requests, { signal }))
+      all.push({ path, ...reply })
     if (settings.json) printJson(oneOrAll(all))
   })
 }

@@ -1,10 +1,11 @@
 import { posix } from 'node:path'
-import { hasCode, ignoring, ShoalError } from '../../base/errors.ts'
+import { fallingBackTo, ignoring, ShoalError, type ErrorCode } from '../../base/errors.ts'
+import { FileClient, namespaceMkdir, namespaceMv, namespaceRename, namespaceRm } from '../../dht/client.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../../base/units.ts'
-import { withAdvice } from './advice.ts'
-import { oneOrAll, splitTarget, withFiles, type FileContext } from './file-context.ts'
+import { eachWithAdvice } from './advice.ts'
+import { groupPlainPaths, oneOrAll, splitTarget, withFiles, type FileContext } from './file-context.ts'
 
 /** `shoal fs mkdir`. */
 export async function makeDirectories(
@@ -13,14 +14,10 @@ export async function makeDirectories(
   { fs, json, signal }: FileContext,
 ): Promise<void> {
   const all = []
-  for (const path of paths) {
-    const making = fs.mkdir(path, { parents, signal })
-    const { created } = await withAdvice(
-      making,
-      parents ? {} : { NOT_FOUND: 'make missing directories with --parents' },
-    )
-    all.push({ path, created })
-  }
+  const requests = paths.map(path => ({ path, parents }))
+  const making = FileClient.changeEach(fs, namespaceMkdir, requests, { signal })
+  const advice = parents ? {} : { NOT_FOUND: 'make missing directories with --parents' }
+  for await (const [{ path }, { created }] of eachWithAdvice(making, advice)) all.push({ path, created })
   if (json) printJson(oneOrAll(all))
 }
 
@@ -42,18 +39,23 @@ export async function move(
           `${to} is a file, and ${sources.length} entries go into a directory`,
         )
     }
-    const moveOne = async (source: string): Promise<{ path: string }> => {
-      if (!overwrite)
-        return await withAdvice(fs.mv(source, to, { signal }), {
+    const there = overwrite ? await fs.stat(to, { signal }).catch(ignoring('NOT_FOUND')) : undefined
+    const moves = sources.map(source => ({
+      from: source,
+      to: there?.type === 'directory' ? posix.join(to, posix.basename(source)) : to,
+    }))
+    const moving = overwrite
+      ? FileClient.changeEach(
+          fs,
+          namespaceRename,
+          moves.map(each => ({ ...each, overwrite })),
+          { signal },
+        )
+      : eachWithAdvice(FileClient.changeEach(fs, namespaceMv, moves, { signal }), {
           ALREADY_EXISTS: 'replace it with --overwrite',
         })
-      const there = await fs.stat(to, { signal }).catch(ignoring('NOT_FOUND'))
-      const target = there?.type === 'directory' ? posix.join(to, posix.basename(source)) : to
-      return await fs.rename(source, target, { overwrite, signal })
-    }
     const all = []
-    for (const source of sources) {
-      const { path } = await moveOne(source)
+    for await (const [{ from: source }, { path }] of moving) {
       all.push({ from: source, path })
       if (!settings.json) print(`${source} is ${path} now`)
     }
@@ -66,28 +68,29 @@ export async function remove(
   patterns: readonly string[],
   {
     recursive = false,
-    force,
+    force = false,
     skipTrash = false,
   }: { recursive?: boolean; force?: boolean; skipTrash?: boolean },
   { fs, json, signal, expandPaths }: FileContext,
 ): Promise<void> {
   const all = []
-  for (const pattern of patterns) {
-    try {
-      for (const path of await expandPaths([pattern])) {
-        const removing = fs.rm(path, { recursive, skipTrash, signal })
-        const { files, directories, sizeBytes, trash } = await withAdvice(removing, {
-          DIRECTORY_NOT_EMPTY: 'delete it and its contents with --recursive',
-        })
-        all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
-        if (json) continue
-        const trashNote = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
-        const what =
-          directories > 0 ? `${counted(directories, 'directory')} with ${counted(files, 'file')}` : path
-        print(`removed ${what}, ${humanBytes(sizeBytes)}${trashNote}`)
-      }
-    } catch (error) {
-      if (force !== true || !hasCode(error, 'NOT_FOUND')) throw error
+  const ignored: ErrorCode[] = force ? ['NOT_FOUND'] : []
+  const advice = { DIRECTORY_NOT_EMPTY: 'delete it and its contents with --recursive' }
+  // A pattern matches what the earlier arguments have left.
+  for (const group of groupPlainPaths(patterns)) {
+    const paths = await expandPaths(group).catch(fallingBackTo([], ...ignored))
+    const requests = paths.map(path => ({ path, recursive, skipTrash }))
+    const removing = FileClient.changeEach(fs, namespaceRm, requests, { signal, ignored })
+    for await (const [{ path }, { files, directories, sizeBytes, trash }] of eachWithAdvice(
+      removing,
+      advice,
+    )) {
+      all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
+      if (json) continue
+      const trashNote = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
+      const what =
+        directories > 0 ? `${counted(directories, 'directory')} with ${counted(files, 'file')}` : path
+      print(`removed ${what}, ${humanBytes(sizeBytes)}${trashNote}`)
     }
   }
   if (json) printJson(oneOrAll(all))

@@ -1,5 +1,6 @@
 import { hasCode, ignoring } from '../../base/errors.ts'
-import type { FileEntry } from '../../dht/index.ts'
+import { FileClient, type FileEntry } from '../../dht/client.ts'
+import { checksumOf } from '../../node/files/checksum.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { EXIT_FAILED, reportError } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
@@ -49,9 +50,17 @@ export async function showChecksums(
   { fs, json, reading, expandAll }: FileContext,
 ): Promise<void> {
   const sums = []
-  for (const { path, name, sizeBytes } of await expandAll(patterns)) {
-    using progress = new ByteProgress({ label: name, totalBytes: sizeBytes, quiet })
-    const sum = await fs.checksum(path, { ...reading, onBytes: bytes => progress.add(bytes) })
+  const entries = await expandAll(patterns)
+  const paths = entries.length > 1 ? entries.map(({ path }) => path) : []
+  const small = await FileClient.locateSmall(fs, paths, reading)
+  for (const { path, name, sizeBytes } of entries) {
+    using progress = new ByteProgress({ label: name, totalBytes: sizeBytes, quiet: quiet || small.has(path) })
+    const sum = await checksumOf(
+      fs,
+      path,
+      { ...reading, onBytes: bytes => progress.add(bytes) },
+      small.get(path),
+    )
     progress[Symbol.dispose]()
     if (json) sums.push(sum)
     else printPath(`${sum.value}  ${path}`)

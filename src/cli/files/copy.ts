@@ -1,9 +1,11 @@
-import type { PutReply } from '../../dht/index.ts'
+import { posix } from 'node:path'
+import type { FileEntry, PutReply } from '../../dht/index.ts'
+import { copyAll } from '../../node/files/copy-tree.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
 import { TransferSummary } from './transfer-summary.ts'
-import { splitTarget, targetPath, withFiles } from './file-context.ts'
+import { isDirectoryTarget, splitTarget, withFiles } from './file-context.ts'
 
 /** `shoal fs cp`: inside the mesh. */
 export async function copyFiles(
@@ -23,17 +25,40 @@ export async function copyFiles(
       quiet: options.quiet === true,
     })
     const { overwrite = false, parents = false } = options
-    for (const entry of entries) {
-      const root = await targetPath(fs, isSeveral ? `${target}/` : target, entry.name, signal)
-      const how = { overwrite, signal, onBytes: (bytes: number) => progress.add(bytes) }
-      const onFile = (file: PutReply): void => summary.add(file)
-      const copying =
-        entry.type === 'file'
-          ? fs.cp(entry.path, root, { ...how, parents }).then(onFile)
-          : fs.cpTree(entry.path, root, { ...how, onFile })
-      await withAdvice(copying, writeAdvice(options))
+    const how = { overwrite, signal, onBytes: (bytes: number) => progress.add(bytes) }
+    const onFile = (file: PutReply): void => summary.add(file)
+    const given = isSeveral ? `${target}/` : target
+    const isInto = await isDirectoryTarget(fs, given, signal)
+    const pathOf = ({ name }: FileEntry): string => (isInto ? posix.join(given, name) : given)
+    const copy = async (group: readonly FileEntry[]): Promise<void> => {
+      const first = group[0]!
+      if (first.type !== 'file') await fs.cpTree(first.path, pathOf(first), { ...how, onFile })
+      else if (group.length === 1) onFile(await fs.cp(first.path, pathOf(first), { ...how, parents }))
+      else {
+        const copies = group.map(from => ({ from, path: pathOf(from), sizeBytes: from.sizeBytes }))
+        await copyAll(fs, copies, { ...how, parents, onFile })
+      }
     }
+    for (const group of independentGroups(entries, pathOf))
+      await withAdvice(copy(group), writeAdvice(options))
     progress[Symbol.dispose]()
     summary.report(target, performance.now() - startedMs, settings)
   })
+}
+
+/** Groups consecutive files with distinct targets, whose order does not matter. Each directory is a group of its own. */
+function* independentGroups(
+  entries: readonly FileEntry[],
+  pathOf: (entry: FileEntry) => string,
+): Generator<FileEntry[], void> {
+  const group = new Map<string, FileEntry>()
+  for (const entry of entries) {
+    if (group.size > 0 && (entry.type !== 'file' || group.has(pathOf(entry)))) {
+      yield [...group.values()]
+      group.clear()
+    }
+    if (entry.type === 'file') group.set(pathOf(entry), entry)
+    else yield [entry]
+  }
+  if (group.size > 0) yield [...group.values()]
 }

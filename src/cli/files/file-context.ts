@@ -1,8 +1,12 @@
 import { posix } from 'node:path'
+import { pushAll } from '../../base/arrays.ts'
 import { fallingBackTo, ShoalError } from '../../base/errors.ts'
 import { isPattern, unescapeGlob } from '../../base/glob.ts'
+import { FileClient, namespaceStat } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
+import { listingAhead } from '../../node/files/listing-ahead.ts'
+import { walkTree } from '../../node/files/tree.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 
@@ -19,6 +23,8 @@ export interface FileContext {
   expandAll: (patterns: readonly string[]) => Promise<FileEntry[]>
   /** Like `expandAll`, but returns only paths, and does not look up those without a glob. */
   expandPaths: (patterns: readonly string[]) => Promise<string[]>
+  /** Like `fs.walk`, for a caller that changes nothing meanwhile. It lists small directories in batches. */
+  walk: (path: string) => AsyncGenerator<FileEntry, void>
 }
 
 /** Attaches to the mesh, does the work, and detaches. */
@@ -31,7 +37,14 @@ export async function withFiles<T>(
     const reading: FileContext['reading'] = settings.stale ? { signal, consistency: 'stale' } : { signal }
     const expandAll: FileContext['expandAll'] = async patterns => {
       const entries: FileEntry[] = []
-      for (const pattern of patterns) for (const entry of await fs.glob(pattern, reading)) entries.push(entry)
+      for (const group of groupPlainPaths(patterns)) {
+        if (group.length === 1) pushAll(entries, await fs.glob(group[0]!, reading))
+        else {
+          const requests = group.map(path => ({ path: unescapeGlob(path) }))
+          for await (const [, entry] of FileClient.askEach(fs, namespaceStat, requests, reading))
+            entries.push(entry)
+        }
+      }
       return entries
     }
     const expandPaths: FileContext['expandPaths'] = async patterns => {
@@ -42,8 +55,23 @@ export async function withFiles<T>(
       }
       return paths
     }
-    return await work({ mesh, fs, json: settings.json, signal, reading, expandAll, expandPaths })
+    const walk: FileContext['walk'] = path => walkTree(listingAhead(fs), path, reading)
+    return await work({ mesh, fs, json: settings.json, signal, reading, expandAll, expandPaths, walk })
   })
+}
+
+/** Groups consecutive paths without a glob, which can share a request. Each pattern is a group of its own. */
+export function groupPlainPaths(patterns: readonly string[]): string[][] {
+  const groups: string[][] = []
+  let plain: string[] | undefined
+  for (const pattern of patterns) {
+    if (isPattern(pattern)) {
+      groups.push([pattern])
+      plain = undefined
+    } else if (plain === undefined) groups.push((plain = [pattern]))
+    else plain.push(pattern)
+  }
+  return groups
 }
 
 /** Splits arguments into sources and the target that follows them. @throws CONFIG_INVALID if it is missing */
@@ -64,10 +92,18 @@ export async function targetPath(
   name: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const isDirectory = await fs
+  return (await isDirectoryTarget(fs, path, signal)) ? posix.join(path, name) : path
+}
+
+/** A missing path counts as a directory if it ends in a slash. */
+export async function isDirectoryTarget(
+  fs: FileContext['fs'],
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return await fs
     .stat(path, { signal })
     .then(({ type }) => type === 'directory', fallingBackTo(path.endsWith('/'), 'NOT_FOUND'))
-  return isDirectory ? posix.join(path, name) : path
 }
 
 /** JSON output is a single value for one path, and an array for several. */

@@ -3,7 +3,6 @@ import { posix } from 'node:path'
 import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME, type FileClient, type Located } from '../../dht/client.ts'
 import { counted, isPerFileError, type TreeDownloadOptions } from '../../node/files/download.ts'
-import { walkTree } from '../../node/files/tree.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
@@ -31,7 +30,7 @@ export async function getToS3(
   settings: Settings,
 ): Promise<void> {
   if (resume) throw invalidOption('--resume', 'a copy to S3 cannot be resumed')
-  await withFiles(settings, async ({ fs, signal, reading, expandAll }) => {
+  await withFiles(settings, async ({ fs, signal, reading, expandAll, walk }) => {
     const startedMs = performance.now()
     const target = await S3Target.of(to, { signal })
     const entries = await expandAll(paths)
@@ -39,8 +38,11 @@ export async function getToS3(
     const files: (S3Copy & { sizeBytes: number })[] = []
     for (const entry of entries) {
       const root = isInto ? under(target.key, entry.name || 'root') : target.key
-      if (entry.type === 'file') files.push({ ...entry, key: root })
-      for await (const file of walkTree(fs, entry.path, reading)) {
+      if (entry.type === 'file') {
+        files.push({ ...entry, key: root })
+        continue
+      }
+      for await (const file of walk(entry.path)) {
         const isTrash = entry.path === '/' && file.path.startsWith(`/${TRASH_NAME}/`)
         if (file.type === 'file' && !isTrash)
           files.push({ ...file, key: under(root, posix.relative(entry.path, file.path)) })

@@ -16,6 +16,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../../base/units.ts'
+import { contentsOf } from './contents.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { splitTarget, withFiles, type FileContext } from './file-context.ts'
 
@@ -45,7 +46,8 @@ export async function getFiles(
   await withFiles(settings, async ({ fs, reading, expandAll }) => {
     const entries = await expandAll(paths)
     if (local === '-') {
-      for (const { path } of entries) for await (const chunk of fs.get(path, reading)) await printBytes(chunk)
+      for await (const { chunks } of contentsOf(entries, { fs, reading }))
+        for await (const chunk of chunks()) await printBytes(chunk)
       return
     }
     const startedMs = performance.now()

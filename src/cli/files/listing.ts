@@ -1,4 +1,4 @@
-import type { FileEntry } from '../../dht/index.ts'
+import { FileClient, namespaceUsage, type FileEntry, type Usage } from '../../dht/client.ts'
 import { peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
@@ -27,14 +27,13 @@ export interface ListOptions {
 export async function list(
   args: readonly string[],
   options: ListOptions,
-  { fs, json, reading, expandAll }: FileContext,
+  { fs, json, reading, expandAll, walk }: FileContext,
 ): Promise<void> {
   const patterns = orRoot(args)
   const entries: FileEntry[] = []
   for (const given of await expandAll(patterns)) {
     if (given.type === 'file' || options.directory === true) entries.push(given)
-    else if (options.recursive === true)
-      for await (const entry of fs.walk(given.path, reading)) entries.push(entry)
+    else if (options.recursive === true) for await (const entry of walk(given.path)) entries.push(entry)
     else for (const entry of await fs.ls(given.path, reading)) entries.push(entry)
   }
   const isMixed = patterns.length > 1 || options.recursive === true || options.directory === true
@@ -82,7 +81,7 @@ function entryTable(entries: readonly FileEntry[], options: { withPath: boolean;
 /** `shoal fs find`. */
 export async function find(words: readonly string[], settings: Settings): Promise<void> {
   const { paths, tests, newerThan } = parseFind(words)
-  await withFiles(settings, async ({ fs, reading, expandAll }) => {
+  await withFiles(settings, async ({ fs, reading, expandAll, walk }) => {
     for (const path of newerThan) {
       const { modifiedMs } = await fs.stat(path, reading)
       tests.push(entry => entry.modifiedMs > modifiedMs)
@@ -95,7 +94,7 @@ export async function find(words: readonly string[], settings: Settings): Promis
     }
     for (const root of await expandAll(paths)) {
       visit(root)
-      for await (const entry of fs.walk(root.path, reading)) visit(entry)
+      if (root.type === 'directory') for await (const entry of walk(root.path)) visit(entry)
     }
     if (settings.json) printJson(found)
   })
@@ -161,19 +160,29 @@ export function formatted(entry: FileEntry, format: string): string {
   return format.replaceAll(/%(.)/g, (whole, letter: string) => values[letter]?.() ?? whole)
 }
 
+async function* withUsage(
+  entries: readonly FileEntry[],
+  { fs, reading }: FileContext,
+): AsyncGenerator<[FileEntry, Usage], void> {
+  const requests = entries.map(({ path }) => ({ path }))
+  let at = 0
+  for await (const [, usage] of FileClient.askEach(fs, namespaceUsage, requests, reading))
+    yield [entries[at++]!, usage]
+}
+
 /** `shoal fs du`: the usage of each entry of a directory, and the total. */
 export async function showUsage(
   patterns: readonly string[],
   options: { summary?: boolean; bytes?: boolean },
-  { fs, json, reading, expandAll }: FileContext,
+  context: FileContext,
 ): Promise<void> {
+  const { fs, json, reading, expandAll } = context
   const size = options.bytes === true ? String : humanBytes
   const all = []
-  for (const { path, type } of await expandAll(orRoot(patterns))) {
-    const total = await fs.usage(path, reading)
+  for await (const [{ path, type }, total] of withUsage(await expandAll(orRoot(patterns)), context)) {
     const below = options.summary === true || type === 'file' ? [] : await fs.ls(path, reading)
     const entries = []
-    for (const entry of below) entries.push({ path: entry.path, ...(await fs.usage(entry.path, reading)) })
+    for await (const [entry, usage] of withUsage(below, context)) entries.push({ path: entry.path, ...usage })
     all.push({ path, ...total, ...(options.summary !== true && { entries }) })
   }
   if (json) {
@@ -197,11 +206,12 @@ export async function showUsage(
 export async function countEntries(
   patterns: readonly string[],
   options: { human?: boolean; header?: boolean; quota?: boolean },
-  { fs, json, reading, expandAll }: FileContext,
+  context: FileContext,
 ): Promise<void> {
+  const { fs, json, reading, expandAll } = context
   const all = []
-  for (const { path, type } of await expandAll(patterns)) {
-    const { files, directories, sizeBytes } = await fs.usage(path, reading)
+  for await (const [{ path, type }, usage] of withUsage(await expandAll(patterns), context)) {
+    const { files, directories, sizeBytes } = usage
     const counts = { path, directories: directories + (type === 'directory' ? 1 : 0), files, sizeBytes }
     // Only directories have quotas.
     const isLimited = options.quota === true && type === 'directory'

@@ -5,6 +5,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../../base/units.ts'
+import { contentsOf } from './contents.ts'
 import { splitTarget, withFiles } from './file-context.ts'
 
 /** `shoal fs getmerge`: concatenates files into one local file. */
@@ -31,8 +32,8 @@ export async function mergeFiles(
       quiet: options.quiet === true,
     })
     const merged = async function* (): AsyncGenerator<Uint8Array, void> {
-      for (const { path } of parts) {
-        yield* progress.measure(fs.get(path, reading))
+      for await (const { chunks } of contentsOf(parts, { fs, reading })) {
+        yield* progress.measure(chunks())
         if (options.newline === true) yield Buffer.from('\n')
       }
     }

@@ -1,35 +1,50 @@
-import type { FileEntry } from '../../dht/index.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { firstLines, lastLines, type FileEntry } from '../../dht/client.ts'
+import { bodyOf, textBytes } from '../../base/index.ts'
+import { ignoring, ShoalError } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printBytes } from '../terminal/terminal.ts'
 import { printable } from '../../base/printable.ts'
-import { withFiles, type FileContext } from './file-context.ts'
+import { contentsOf, type Content } from './contents.ts'
+import { groupPlainPaths, withFiles, type FileContext } from './file-context.ts'
 
 /** `shoal fs cat`. */
 export async function printFiles(paths: readonly string[], context: FileContext): Promise<void> {
-  await printEach(paths, context, path => context.fs.get(path, context.reading))
+  await printEach(paths, context, ({ chunks }) => chunks())
 }
 
 /** `shoal fs text`. */
 export async function printTexts(
   paths: readonly string[],
-  options: { encoding?: string },
+  { encoding }: { encoding?: string },
   context: FileContext,
 ): Promise<void> {
-  await printEach(paths, context, path => context.fs.text(path, { ...context.reading, ...options }))
+  await printEach(paths, context, ({ entry, chunks }) =>
+    textBytes(entry.path, chunks(), { ...(encoding !== undefined && { encoding }) }),
+  )
 }
 
 /** `-` is standard input. */
 async function printEach(
   paths: readonly string[],
-  { expandAll }: FileContext,
-  read: (path: string) => AsyncIterable<Uint8Array>,
+  context: FileContext,
+  read: (content: Content) => AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  for (const given of paths) {
-    if (given === '-') for await (const chunk of process.stdin) await printBytes(chunk as Uint8Array)
+  const printAll = async (entries: readonly FileEntry[]): Promise<void> => {
+    for await (const content of contentsOf(entries, context))
+      for await (const chunk of read(content)) await printBytes(chunk)
+  }
+  for (const group of groupPlainPaths(paths)) {
+    const isTogether = group.length > 1 && !group.includes('-')
+    const entries = isTogether
+      ? await context.expandAll(group).catch(ignoring('NOT_FOUND', 'NOT_A_DIRECTORY', 'INVALID_PATH'))
+      : undefined
+    if (entries !== undefined) await printAll(entries)
+    // The files before a missing one are printed before its error.
     else
-      for (const { path } of await expandAll([given]))
-        for await (const chunk of read(path)) await printBytes(chunk)
+      for (const given of group) {
+        if (given === '-') for await (const chunk of process.stdin) await printBytes(chunk as Uint8Array)
+        else await printAll(await context.expandAll([given]))
+      }
   }
 }
 
@@ -69,12 +84,24 @@ async function printEnds(
         { option: '--follow', reason: 'it takes one file' },
         `--follow: it takes one file, not ${entries.length}`,
       )
-    for (const [index, entry] of entries.entries()) {
-      if (entries.length > 1) print(`${index > 0 ? '\n' : ''}==> ${printable(entry.path)} <==`)
+    for await (const { entry, small } of contentsOf(entries, { fs, reading })) {
+      if (entries.length > 1) print(`${entry === entries[0] ? '' : '\n'}==> ${printable(entry.path)} <==`)
       if (options.follow === true) await followEnd(fs, entry, options, signal)
+      else if (small !== undefined) await printBytes(await endOf(end, small, options))
       else await printEnd(end, fs, entry, options, reading)
     }
   })
+}
+
+async function endOf(
+  end: 'head' | 'tail',
+  content: Uint8Array,
+  { lines = LINES_DEFAULT, bytes }: EndOptions,
+): Promise<Uint8Array> {
+  if (bytes !== undefined)
+    return end === 'head' ? content.subarray(0, bytes) : content.subarray(Math.max(0, content.length - bytes))
+  if (end === 'head') return await firstLines(bodyOf(content), lines)
+  return await lastLines((from, to) => bodyOf(content.subarray(from, to)), content.length, lines)
 }
 
 async function printEnd(

@@ -81,7 +81,7 @@ export async function verifyFiles(
 
 async function filesOf(
   patterns: readonly string[],
-  { fs, reading, expandAll }: FileContext,
+  { expandAll, walk }: FileContext,
 ): Promise<{ path: string; sizeBytes: number }[]> {
   const files: { path: string; sizeBytes: number }[] = []
   for (const entry of await expandAll(patterns)) {
@@ -89,7 +89,7 @@ async function filesOf(
       files.push(entry)
       continue
     }
-    for await (const below of fs.walk(entry.path, reading)) {
+    for await (const below of walk(entry.path)) {
       if (below.type === 'file') files.push(below)
     }
   }

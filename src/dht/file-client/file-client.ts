@@ -9,8 +9,10 @@ import {
   WholeBody,
   type AbortOptions,
   type FileId,
+  type MessageType,
   type Reply,
 } from '../../base/index.ts'
+import { askEach, changeEach, type EachOptions, type PathRequest } from './batched-requests.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import {
   FileRequests,
@@ -58,6 +60,7 @@ import { AdminClient } from './admin-client.ts'
 
 export type { FileClientOptions, FileClientPort }
 
+export { firstLines, lastLines }
 export { AdminClient, RepeatableContent, retryIfReplaced, writeRetries, type ReadOptions }
 
 /** Requests of one `locateSmall` in flight, so that the peer and the client work at the same time. */
@@ -189,6 +192,26 @@ export class FileClient extends AdminClient {
     { signal }: AbortOptions,
   ): Promise<'done' | 'changed' | 'taken'> {
     return (await client.#requests.change(namespaceMoveUnchanged, request, signal)).outcome
+  }
+
+  /** Makes changes in order, many with one log entry, and yields each with its reply. @internal */
+  static changeEach<Request extends PathRequest, Answer>(
+    client: FileClient,
+    type: MessageType<Request, Answer>,
+    requests: readonly NoInfer<Request>[],
+    options: EachOptions,
+  ): AsyncGenerator<[Request, Answer], void> {
+    return changeEach(client.#requests, type, requests, options)
+  }
+
+  /** Reads metadata in order, for many paths with one request, and yields each with its reply. @internal */
+  static askEach<Request extends PathRequest, Answer>(
+    client: FileClient,
+    type: MessageType<Request, Answer>,
+    requests: readonly NoInfer<Request>[],
+    options: EachOptions & ReadOptions,
+  ): AsyncGenerator<[Request, Answer], void> {
+    return askEach(client.#requests, type, requests, options)
   }
 
   /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. @internal */

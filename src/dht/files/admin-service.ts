@@ -17,7 +17,7 @@ import {
 } from '../messages/admin-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
 import type { OpenWriteStatus } from '../namespace-types.ts'
-import { applyChange, definedFields, handleRead } from './handlers.ts'
+import { applyChange, definedFields, handleChanges, handleRead } from './handlers.ts'
 
 /** Serves administrative requests: trash, quotas, snapshots, holds, replication, attributes and open writes. */
 export function serveAdmin(ports: FileServicePorts): void {
@@ -55,15 +55,13 @@ export function serveAdmin(ports: FileServicePorts): void {
     applyChange(ports, { type: 'hold-files', ...head }, signal),
   )
 
-  transport.handle(namespaceSetReplication, ({ head, signal }) =>
-    applyChange(ports, { type: 'set-replication', ...definedFields(head) }, signal),
-  )
-  transport.handle(namespaceSetAttributes, ({ head, signal }) =>
-    applyChange(ports, { type: 'set-attributes', ...definedFields(head) }, signal),
-  )
-  transport.handle(namespaceTouch, ({ head, signal }) =>
-    applyChange(ports, { type: 'touch', fileId: newFileId(ports.random), ...definedFields(head) }, signal),
-  )
+  handleChanges(ports, namespaceSetReplication, head => ({ type: 'set-replication', ...definedFields(head) }))
+  handleChanges(ports, namespaceSetAttributes, head => ({ type: 'set-attributes', ...definedFields(head) }))
+  handleChanges(ports, namespaceTouch, head => ({
+    type: 'touch',
+    fileId: newFileId(ports.random),
+    ...definedFields(head),
+  }))
 
   handleRead(ports, namespaceOpenWrites, (namespace, { head }) => {
     const { path, token, startAt = 0 } = head

@@ -1,8 +1,9 @@
-import type { Incoming, MessageType } from '../../base/index.ts'
+import { ShoalError, type Incoming, type MessageType } from '../../base/index.ts'
 import type { DhtAnswers } from '../dht-commands.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
-import type { AsOf, Consistency } from '../messages/message-fields.ts'
-import type { NamespaceCommand } from '../namespace/namespace-commands.ts'
+import { batchOf } from '../messages/batch-messages.ts'
+import { PAGE_MAX, type AsOf, type Consistency } from '../messages/message-fields.ts'
+import type { NamespaceCommand, SingleCommand } from '../namespace/namespace-commands.ts'
 import type { NamespaceView } from '../namespace/namespace-view.ts'
 
 /** Registers a namespace read: linearizable by default, or on request from local state, with its staleness. */
@@ -22,6 +23,58 @@ export function handleRead<
     }
     await ports.readBarrier({ signal })
     return await answer(ports.namespace(), incoming)
+  })
+}
+
+/**
+ * Registers a read as `handleRead` does, and its batch.
+ * @param entriesIn The size of a reply. A batch ends before it exceeds a page.
+ */
+export function handleReads<
+  Request extends { consistency?: Consistency | undefined },
+  Reply extends { asOf?: AsOf | undefined },
+>(
+  ports: FileServicePorts,
+  type: MessageType<Request, Reply>,
+  answer: (namespace: NamespaceView, request: Request) => NoInfer<Reply>,
+  entriesIn: (reply: Reply) => number = () => 1,
+): void {
+  handleRead(ports, type, (namespace, { head }) => answer(namespace, head))
+  handleRead(ports, batchOf(type), (namespace, { head: { requests, ignored, consistency } }) => {
+    const staleness = consistency === 'stale' && { asOf: ports.asOf() }
+    const replies: (Reply | null)[] = []
+    let entries = 0
+    for (const request of requests) {
+      try {
+        const reply = answer(namespace, request)
+        entries += entriesIn(reply)
+        if (entries > PAGE_MAX) break
+        replies.push({ ...reply, ...staleness })
+      } catch (error) {
+        if (!(error instanceof ShoalError)) throw error
+        if (!ignored.includes(error.code)) break
+        replies.push(null)
+      }
+    }
+    return { replies }
+  })
+}
+
+/** Registers a change whose reply is the result of its command, and its batch. */
+export function handleChanges<Request, Reply>(
+  ports: FileServicePorts,
+  type: MessageType<Request, Reply>,
+  commandOf: (request: Request) => SingleCommand,
+): void {
+  const replyOf = (answer: object): Reply => type.reply.parse({ ...answer, index: ports.appliedIndex() })
+  ports.transport.handle(type, async ({ head, signal }) =>
+    replyOf(await applyChange(ports, commandOf(head), signal)),
+  )
+  ports.transport.handle(batchOf(type), async ({ head: { requests, ignored, session }, signal }) => {
+    const commands = requests.map(commandOf)
+    const batch = { type: 'batch', commands, ignored, ...(session && { session }) } as const
+    const { answers } = await applyChange(ports, batch, signal)
+    return { replies: answers.map(answer => answer && replyOf(answer)) }
   })
 }
 

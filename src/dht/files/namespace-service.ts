@@ -18,7 +18,7 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { serveAdmin } from './admin-service.ts'
-import { applyChange, definedFields, handleRead } from './handlers.ts'
+import { definedFields, handleChanges, handleRead, handleReads } from './handlers.ts'
 
 /** After `holdMs` a client asks again, which fails at a peer that is cut off. Beyond the bound, clients get BUSY and poll. */
 const WATCHES = { holdMs: 10_000, waitingMax: 256, changedMax: 64 } as const
@@ -27,29 +27,27 @@ const WATCHES = { holdMs: 10_000, waitingMax: 256, changedMax: 64 } as const
 export function serveNamespace(ports: FileServicePorts): void {
   const { transport } = ports
   serveAdmin(ports)
-  transport.handle(namespaceMkdir, ({ head, signal }) =>
-    applyChange(ports, { type: 'mkdir', ...definedFields(head) }, signal),
+  handleChanges(ports, namespaceMkdir, head => ({ type: 'mkdir', ...definedFields(head) }))
+  handleChanges(ports, namespaceMv, head => ({ type: 'mv', ...definedFields(head) }))
+  handleChanges(ports, namespaceRename, head => ({ type: 'rename', ...definedFields(head) }))
+  handleChanges(ports, namespaceMoveUnchanged, head => ({ type: 'move-unchanged', ...definedFields(head) }))
+  handleChanges(ports, namespaceRm, ({ skipTrash, ...head }) => ({
+    type: 'rm',
+    ...definedFields(head),
+    trash: skipTrash !== true,
+  }))
+  handleReads(
+    ports,
+    namespaceLs,
+    (namespace, { path, startAfter, limit = PAGE_MAX }) => {
+      const options = { limit: limit + 1, ...(startAfter !== undefined && { startAfter }) }
+      const entries = namespace.list(path, options)
+      return { entries: entries.slice(0, limit), more: entries.length > limit }
+    },
+    ({ entries }) => entries.length,
   )
-  transport.handle(namespaceMv, ({ head, signal }) =>
-    applyChange(ports, { type: 'mv', ...definedFields(head) }, signal),
-  )
-  transport.handle(namespaceRename, ({ head, signal }) =>
-    applyChange(ports, { type: 'rename', ...definedFields(head) }, signal),
-  )
-  transport.handle(namespaceMoveUnchanged, ({ head, signal }) =>
-    applyChange(ports, { type: 'move-unchanged', ...definedFields(head) }, signal),
-  )
-  transport.handle(namespaceRm, ({ head: { skipTrash, ...head }, signal }) =>
-    applyChange(ports, { type: 'rm', ...definedFields(head), trash: skipTrash !== true }, signal),
-  )
-  handleRead(ports, namespaceLs, (namespace, { head }) => {
-    const { path, startAfter, limit = PAGE_MAX } = head
-    const options = { limit: limit + 1, ...(startAfter !== undefined && { startAfter }) }
-    const entries = namespace.list(path, options)
-    return { entries: entries.slice(0, limit), more: entries.length > limit }
-  })
-  handleRead(ports, namespaceStat, (namespace, { head }) => namespace.stat(head.path))
-  handleRead(ports, namespaceUsage, (namespace, { head }) => namespace.usage(head.path))
+  handleReads(ports, namespaceStat, (namespace, { path }) => namespace.stat(path))
+  handleReads(ports, namespaceUsage, (namespace, { path }) => namespace.usage(path))
   const changes = new EventEmitter().setMaxListeners(0)
   ports.onStateChange(() => changes.emit('change'))
   handleRead(ports, namespaceWatch, async (_, { head: { path, since }, signal }) => {

@@ -32,6 +32,8 @@ export type SessionSeq = z.infer<typeof sessionSeq>
 export const session = sessionSeq.optional()
 /** Identifies a client that the log can fence, in mutations that have no session. */
 export const writer = z.string().max(128).exactOptional()
+/** The codes of errors that do not end a batch. */
+export const ignoredCodes = z.array(z.string().max(64)).max(8)
 /** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
 export type Consistency = NonNullable<z.infer<typeof consistency>>

@@ -1,8 +1,8 @@
 import type { FileId, WireError } from '../../base/index.ts'
 import type { FileFormat } from '../namespace-types.ts'
-import type { NamespaceCommand } from '../command-schemas.ts'
+import type { NamespaceCommand, SingleCommand } from '../command-schemas.ts'
 
-export type { NamespaceCommand, SmallFile, StagedFile } from '../command-schemas.ts'
+export type { NamespaceCommand, SingleCommand, SmallFile, StagedFile } from '../command-schemas.ts'
 export type { SessionSeq } from '../messages/message-fields.ts'
 
 export type CommandType = NamespaceCommand['type']
@@ -73,6 +73,8 @@ export interface NamespaceAnswers {
   'stage-files': { ok: true }
   'merge-output': { ok: true }
   'expire-leases': { ok: true; expired: number }
+  /** One for each command before the one that stopped the batch; null for an ignored refusal. */
+  batch: { ok: true; answers: (NamespaceAnswers[SingleCommand['type']] | null)[] }
 }
 
 export type NamespaceResult = NamespaceAnswers[keyof NamespaceAnswers] | Refusal

@@ -2,7 +2,14 @@ import { invariant, ShoalError, toWire, type ApplyContext, type SubMachine } fro
 import { AGED_BETWEEN_TERMS_MS, NAMESPACE_DEFAULTS, type NamespaceLimits } from '../config.ts'
 import { beginAppend } from './commands/appends.ts'
 import * as changes from './commands/changes.ts'
-import type { CommandOf, CommandType, NamespaceCommand, NamespaceResult } from './namespace-commands.ts'
+import type {
+  CommandOf,
+  CommandType,
+  NamespaceAnswers,
+  NamespaceCommand,
+  NamespaceResult,
+  Refusal,
+} from './namespace-commands.ts'
 import { badCommand, type Apply, type CommandContext } from './commands/command-context.ts'
 import * as leases from './commands/leases.ts'
 import { commitFileOrAppend } from './old-commands/appends.ts'
@@ -60,6 +67,7 @@ const COMMANDS: { [Type in CommandType]: Apply<Type> } = {
   'delete-snapshot': snapshots.deleteSnapshot,
   'hold-files': changes.holdFiles,
   'report-holders': changes.reportHolders,
+  batch,
 }
 
 interface FirstPart {
@@ -175,11 +183,25 @@ export class Namespace extends NamespaceView implements SubMachine<NamespaceComm
   }
 }
 
+/** Each command of a batch is atomic, but the batch is not. */
+function batch(
+  context: CommandContext,
+  { commands, ignored }: CommandOf<'batch'>,
+): NamespaceAnswers['batch'] {
+  const answers: NamespaceAnswers['batch']['answers'] = []
+  for (const command of commands) {
+    const result = attempt(context, command.type, command)
+    if (!result.ok && !ignored.includes(result.error.code)) break
+    answers.push(result.ok ? result : null)
+  }
+  return { ok: true, answers }
+}
+
 function attempt<Type extends CommandType>(
   context: CommandContext,
   type: Type,
   command: CommandOf<Type>,
-): NamespaceResult {
+): NamespaceAnswers[Type] | Refusal {
   try {
     // A newer leader's command: every peer of this version refuses it alike.
     if (!Object.hasOwn(COMMANDS, type)) throw badCommand(command, 'this version does not know it')

@@ -294,6 +294,11 @@ export class RepairDriver implements Disposable {
       case 'set-replication':
         // This may affect any number of blocks, so rescan every slot.
         return this.#ports.namespace().slotsWithData()
+      case 'batch': {
+        // No other command of a batch needs repair.
+        const setting = command.commands.find(({ type }) => type === 'set-replication')
+        return setting === undefined ? [] : this.#slotsOf(setting)
+      }
       case 'mkdir':
       case 'begin-file':
       case 'commit-file':

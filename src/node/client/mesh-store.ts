@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { collect, sleep, withFailover, type AbortOptions, type Revision } from '../../base/index.ts'
 import { MISSING_REVISION } from '../../base/revision.ts'
-import { namespaceWatch, type FileClient } from '../../dht/client.ts'
+import { FileClient, namespaceRm, namespaceWatch } from '../../dht/client.ts'
 import { checkSession, type FileStore, type PlaceOptions, type StoreEntry } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { SESSION_FILES } from '../config.ts'
@@ -65,6 +65,15 @@ export class MeshStore implements FileStore {
 
   async remove(path: string, options: AbortOptions & { skipTrash?: boolean } = {}): Promise<boolean> {
     return (await unlessMissing(this.#files.rm(path, { ...options, recursive: true }))) !== undefined
+  }
+
+  async removeAll(
+    paths: readonly string[],
+    { signal, skipTrash = false }: AbortOptions & { skipTrash?: boolean } = {},
+  ): Promise<void> {
+    const requests = paths.map(path => ({ path, recursive: true, skipTrash }))
+    const options = { signal, ignored: ['NOT_FOUND', 'NOT_A_DIRECTORY'] } as const
+    for await (const _ of FileClient.changeEach(this.#files, namespaceRm, requests, options));
   }
 
   async watch(path: string, since: Revision | undefined, options: AbortOptions = {}): Promise<Revision> {

@@ -2,7 +2,13 @@ import { hash } from 'node:crypto'
 import { posix } from 'node:path'
 import { invalidPath } from '../../base/errors.ts'
 import { asFileId, ignoring, inParallel, type AbortOptions } from '../../base/index.ts'
-import { FileClient, normalisePath, type FileEntry, type Located } from '../../dht/client.ts'
+import {
+  FileClient,
+  namespaceMoveUnchanged,
+  normalisePath,
+  type FileEntry,
+  type Located,
+} from '../../dht/client.ts'
 import type { FileVersion, FileVersions, MoveOutcome } from '../../rdd/client.ts'
 import { sha256Of } from '../files/checksum.ts'
 import { isInternalPath } from '../files/internal-paths.ts'
@@ -39,6 +45,21 @@ export function meshVersions(client: FileClient): FileVersions {
       if (isUnchanged) await move(client, source, undefined, options)
       return 'done'
     },
+    async moveAllUnchanged(moves, { signal }) {
+      const sources = await identify(
+        client,
+        moves.map(({ file }) => file),
+        { signal },
+      )
+      const requests = moves.flatMap(({ file, target }, index) => {
+        const source = sources[index]
+        return source?.digest === file.digest ? [moveRequest(source, target)] : []
+      })
+      const done = new Set<string>()
+      const moving = FileClient.changeEach(client, namespaceMoveUnchanged, requests, { signal })
+      for await (const [{ path }, { outcome }] of moving) if (outcome === 'done') done.add(path)
+      return done
+    },
   }
 }
 
@@ -62,12 +83,18 @@ async function identify(
 /** Checks the version and moves the file with one log entry. @param to Undefined for the trash. */
 async function move(
   client: FileClient,
-  { path, stamp, sizeBytes }: FileVersion,
+  file: FileVersion,
   to: string | undefined,
   options: AbortOptions,
 ): Promise<MoveOutcome> {
-  const request = { path, fileId: asFileId(stamp), sizeBytes, ...(to !== undefined && { to }) }
-  return await FileClient.moveUnchanged(client, request, options)
+  return await FileClient.moveUnchanged(client, moveRequest(file, to), options)
+}
+
+function moveRequest(
+  { path, stamp, sizeBytes }: FileVersion,
+  to: string | undefined,
+): Parameters<typeof FileClient.moveUnchanged>[1] {
+  return { path, fileId: asFileId(stamp), sizeBytes, ...(to !== undefined && { to }) }
 }
 
 /** The entries of a directory that lead to a changed path. One that is removed meanwhile must not hide the others. */

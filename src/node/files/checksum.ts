@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { FileClient, ReadOptions } from '../../dht/index.ts'
+import type { FileClient, Located, ReadOptions } from '../../dht/index.ts'
 
 type OnBytes = (bytes: number) => void
 
@@ -20,9 +20,10 @@ export async function checksumOf(
   files: Pick<FileClient, 'locate' | 'get'>,
   path: string,
   options: ReadOptions & { onBytes?: OnBytes } = {},
+  located?: Located,
 ): Promise<FileChecksum> {
   const { onBytes, ...reading } = options
-  const { fileId, sizeBytes, partitions: blocks } = await files.locate(path, reading)
+  const { fileId, sizeBytes, partitions: blocks } = located ?? (await files.locate(path, reading))
   const [only] = blocks
   if (only !== undefined && blocks.length === 1) {
     onBytes?.(sizeBytes)

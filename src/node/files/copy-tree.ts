@@ -9,6 +9,8 @@ import {
   type FileEntry,
   type PutReply,
 } from '../../dht/client.ts'
+import { listingAhead } from './listing-ahead.ts'
+import { makeDirectories } from './make-directories.ts'
 import { walkTree } from './tree.ts'
 import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
 import { checksumOf } from './checksum.ts'
@@ -63,19 +65,34 @@ export async function copyTree(
   to: string,
   options: TreeCopyOptions = {},
 ): Promise<void> {
-  const { parallel = COPIES_PARALLEL, onFile, signal, ...rest } = options
+  const { signal } = options
   const { path: root } = await files.stat(from, { signal })
   if (root === '/' || `${to}/`.startsWith(`${root}/`))
     throw invalidPath(to, `it lies inside ${root}, and a directory cannot be copied into itself`)
   await files.mkdir(to, { parents: true, signal })
-  const pathOf = (entry: FileEntry): string => to + entry.path.slice(root.length)
+  const empty: string[] = []
+  const found = async function* (): AsyncGenerator<Copy> {
+    for await (const entry of walkTree(listingAhead(files), root, { signal })) {
+      const path = to + entry.path.slice(root.length)
+      if (entry.type === 'file') yield { from: entry, path, sizeBytes: entry.sizeBytes }
+      else if (entry.children === 0) empty.push(path)
+    }
+    await makeDirectories(files, empty, { signal })
+  }
+  await copyAll(files, found(), { ...options, parents: true })
+}
+
+/** Copies files in any order, and small ones in batches. */
+export async function copyAll(
+  files: FileClient,
+  copies: Iterable<Copy> | AsyncIterable<Copy>,
+  options: TreeCopyOptions & { parents: boolean },
+): Promise<void> {
+  const { parallel = COPIES_PARALLEL, onFile, signal, ...rest } = options
   const large: Copy[] = []
   const small = async function* (): AsyncGenerator<Copy> {
-    for await (const entry of walkTree(files, root, { signal })) {
-      const copy = { from: entry, path: pathOf(entry), sizeBytes: entry.sizeBytes }
-      if (entry.type !== 'file') {
-        if (entry.children === 0) await files.mkdir(copy.path, { parents: true, signal })
-      } else if (entry.sizeBytes <= SMALL_BLOCK_BYTES) yield copy
+    for await (const copy of copies) {
+      if (copy.sizeBytes <= SMALL_BLOCK_BYTES) yield copy
       else large.push(copy)
     }
   }
@@ -84,10 +101,10 @@ export async function copyTree(
     // The lost batch may have been committed. Replacing an identical file does no harm.
     const isStored = failed !== undefined && (await isCopied(files, copy, stop))
     const how = { ...rest, ...(isStored && { overwrite: true }), signal: stop }
-    const reply = await copyFile(files, copy.from.path, copy.path, { ...how, parents: true })
+    const reply = await copyFile(files, copy.from.path, copy.path, how)
     onFile?.(reply)
   }
-  const { onBytes, overwrite = false } = rest
+  const { onBytes, overwrite = false, parents } = rest
   await uploadInBatches(files, small(), {
     parallel: options.parallel,
     parallelAlone: parallel,
@@ -102,7 +119,7 @@ export async function copyTree(
       }
       return contents
     },
-    optionsOf: copy => ({ ...layoutOptionsOf(copy.from), overwrite, parents: true }),
+    optionsOf: copy => ({ ...layoutOptionsOf(copy.from), overwrite, parents }),
     onStored: (_copy, reply) => {
       onBytes?.(reply.bytes)
       onFile?.(reply)

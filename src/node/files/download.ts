@@ -15,6 +15,7 @@ import {
   writeLocal,
   written,
 } from './local-file.ts'
+import { listingAhead } from './listing-ahead.ts'
 import { withoutCollisions } from './local-names.ts'
 import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
@@ -174,10 +175,11 @@ export async function downloadTree(
     onFailed(path, error)
   }
   const unwanted = new Set(root.path === '/' ? [`/${TRASH_NAME}`] : [])
+  const ahead = listingAhead(files)
   const reader: Pick<FileClient, 'ls' | 'stat'> = {
     stat: (path, how) => files.stat(path, how),
     ls: async (path, how) =>
-      unwanted.has(path) ? [] : await withoutCollisions(localOf(path), await files.ls(path, how), fail),
+      unwanted.has(path) ? [] : await withoutCollisions(localOf(path), await ahead.ls(path, how), fail),
   }
   // The mesh lists folders before their entries, so each folder exists before its first file comes.
   const found = async function* (): AsyncGenerator<DownloadItem> {

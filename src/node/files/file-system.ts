@@ -20,6 +20,7 @@ import {
   type TreeDownloadOptions,
 } from './download.ts'
 import { followFile, type FollowEvent, type FollowOptions } from './follow.ts'
+import { listingAhead } from './listing-ahead.ts'
 import { readLocal } from './local-file.ts'
 import { scanLocal } from './local-tree.ts'
 import { describeSecret } from './mesh-secrets.ts'
@@ -55,7 +56,7 @@ export class FileSystem extends FileClient {
    * entries.map(entry => entry.path) // → [ '/glob/a.csv' ]
    */
   async glob(pattern: string, options: ReadOptions = {}): Promise<FileEntry[]> {
-    return await expandPattern(this, pattern, options)
+    return await expandPattern(listingAhead(this), pattern, options)
   }
 
   /**

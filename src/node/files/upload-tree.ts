@@ -3,6 +3,7 @@ import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient } from '../../
 import { isPerFileError } from './download.ts'
 import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
 import type { LocalEntry, LocalTree } from './local-tree.ts'
+import { makeDirectories } from './make-directories.ts'
 import { uploadInBatches } from './upload-batches.ts'
 import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 
@@ -48,9 +49,10 @@ export async function uploadTrees(
     else {
       await makeRoot(files, root, put)
       for (const file of tree.files) jobs.push({ ...jobOf(file), path: pathOf(file), isNested: true })
-      await inParallel(emptyFolders(tree), parallel, signal, async (folder, stop) => {
-        const making = files.mkdir(pathOf(folder), { parents: true, signal: stop })
-        await making.catch((error: unknown) => fail(folder.local, error))
+      const empty = [...emptyFolders(tree)]
+      await makeDirectories(files, empty.map(pathOf), {
+        signal,
+        onFailed: (index, error) => fail(empty[index]!.local, error),
       })
     }
   }

@@ -38,6 +38,9 @@ export const QUERIES_WITHOUT_JOBS: Gate = { since: 8, entry: 'queries' }
 /** A peer of 0.8.0 reads a function's rows only from stored files, so SQL stores them until then. */
 export const UNREPLICATED_ROWS: Gate = { since: 8 }
 
+/** A peer of 0.8.0 applies no batch of changes, so clients send each change alone until then. */
+const BATCHED_CHANGES: Gate = { since: 8, entry: 'dht.batch' }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
@@ -50,4 +53,5 @@ export const GATES: readonly Gate[] = [
   PROGRAM_STATE,
   QUERIES_WITHOUT_JOBS,
   UNREPLICATED_ROWS,
+  BATCHED_CHANGES,
 ]

@@ -28,7 +28,9 @@ export function checkNamespaceCapacity(
   names: number,
   heapBytes: number,
 ): void {
-  if (part !== 'dht' || !CREATING_COMMANDS.has(command.type)) return
+  if (part !== 'dht') return
+  const commands = command.type === 'batch' ? command.commands : [command]
+  if (!commands.some(({ type }) => CREATING_COMMANDS.has(type))) return
   const limit = namespaceCapacity(heapBytes)
   if (names < limit) return
   throw new ShoalError(

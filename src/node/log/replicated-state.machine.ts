@@ -1,5 +1,13 @@
 import { toWire, type ApplyContext, type PeerId, type WireError } from '../../base/index.ts'
-import { isSlotCommand, Namespace, SlotTable, type DhtCommand, type DhtResult } from '../../dht/index.ts'
+import {
+  isSlotCommand,
+  Namespace,
+  SlotTable,
+  type DhtCommand,
+  type DhtResult,
+  type NamespaceCommand,
+  type NamespaceResult,
+} from '../../dht/index.ts'
 import { Members, type MemberCommand, type MemberResult } from '../../gossip/index.ts'
 import { Jobs, type JobsCommand, type JobsResult } from '../../rdd/index.ts'
 import { Invitations, type InvitationCommand, type InvitationResult } from './invitations.machine.ts'
@@ -83,8 +91,8 @@ export class ReplicatedState {
         case 'dht': {
           if (isSlotCommand(command.command)) return this.slots.apply(command.command, context)
           const result = this.namespace.apply(command.command, context)
-          if (result.ok && command.command.type === 'rename')
-            this.runs.noteRename(writerOf(command), command.command)
+          for (const applied of appliedCommands(command.command, result))
+            if (applied.type === 'rename') this.runs.noteRename(writerOf(command), applied)
           return result
         }
         case 'rdd':
@@ -167,6 +175,13 @@ export class ReplicatedState {
     this.runs.assertInvariants()
     this.queries.assertInvariants()
   }
+}
+
+/** The command, or those of a batch, unless they were refused. */
+function appliedCommands(command: NamespaceCommand, result: NamespaceResult): NamespaceCommand[] {
+  if (!result.ok) return []
+  if (command.type !== 'batch' || !('answers' in result)) return [command]
+  return command.commands.filter((_, at) => result.answers[at])
 }
 
 /** The id of whoever asked for the change. `Runs.fence` refuses it if it belongs to an attempt that has ended. */

@@ -167,6 +167,10 @@ export class LocalStore implements FileStore {
     return removed.length > 0
   }
 
+  async removeAll(paths: readonly string[]): Promise<void> {
+    for (const path of paths) await this.remove(path)
+  }
+
   #filesAt(path: string): [path: string, content: Uint8Array][] {
     const prefix = path.replace(/\/?$/, '/')
     return [...this.#contents].filter(([file]) => file === path || file.startsWith(prefix))

@@ -27,6 +27,8 @@ export interface FileStore {
   rename(from: string, to: string, options?: PlaceOptions): Promise<void>
   /** Moves a file or a whole directory to the trash. @returns false if it was not there */
   remove(path: string, options?: AbortOptions & { skipTrash?: boolean }): Promise<boolean>
+  /** Like `remove` for each path, in order, but with few requests. */
+  removeAll(paths: readonly string[], options?: AbortOptions & { skipTrash?: boolean }): Promise<void>
   /**
    * Waits until something below a directory may have changed. The directory need not exist.
    * @param since The result of an earlier call. Without it, the call returns at once.

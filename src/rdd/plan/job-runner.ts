@@ -216,6 +216,14 @@ export interface FileVersions {
    * @param target Another literal path in the same kind of storage. Missing directories are created.
    */
   moveUnchanged(file: Required<FileVersion>, target: string, options: AbortOptions): Promise<MoveOutcome>
+  /**
+   * Moves many files with few requests, or removes those without a target. It may leave any of them to the two methods above.
+   * @returns the paths that are done
+   */
+  moveAllUnchanged?(
+    moves: readonly { file: Required<FileVersion>; target: string | undefined }[],
+    options: AbortOptions,
+  ): Promise<Set<string>>
 }
 
 export interface FileResolver {

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { textBytes } from '../../base/content/text-bytes.ts'
 import { hasCode, pushAll } from '../../base/index.ts'
-import type { FileEntry } from '../../dht/client.ts'
+import { FileClient, namespaceUsage, type FileEntry } from '../../dht/client.ts'
 import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { RequestContext } from '../route.ts'
@@ -73,14 +73,12 @@ async function entriesOf(
 }
 
 async function addFolderSizes(fs: Files, entries: readonly FileEntry[], read: Read): Promise<void> {
-  for (const each of entries) {
-    try {
-      if (each.type === 'directory') each.sizeBytes = (await fs.usage(each.path, read)).sizeBytes
-    } catch (error) {
-      // It may have been deleted since it was listed.
-      if (!hasCode(error, 'NOT_FOUND')) throw error
-    }
-  }
+  const folders = new Map(entries.filter(({ type }) => type === 'directory').map(each => [each.path, each]))
+  const requests = Array.from(folders.keys(), path => ({ path }))
+  // One may have been deleted since it was listed.
+  const options = { ...read, ignored: ['NOT_FOUND'] } as const
+  for await (const [{ path }, { sizeBytes }] of FileClient.askEach(fs, namespaceUsage, requests, options))
+    folders.get(path)!.sizeBytes = sizeBytes
 }
 
 /** The latest removals whose path contains the filter. */

@@ -6,7 +6,7 @@ import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { S3Target } from '../../../rdd/io/remote/transfers.ts'
 import { copyToS3, fingerprintOf } from '../get-to-s3.ts'
 import type { Listing } from './sync-plan.ts'
-import type { OuterSide } from './sync-sides.ts'
+import { removingEach, type OuterSide } from './sync-sides.ts'
 
 /** A prefix in S3, as a directory. The paths of its files are their keys. */
 export async function s3Side(fs: FileClient, url: string, signal: AbortSignal): Promise<OuterSide> {
@@ -35,7 +35,7 @@ export async function s3Side(fs: FileClient, url: string, signal: AbortSignal): 
       .map(name => ({ name, label: `${shownPath(url).replace(/\/*$/, '/')}${name}` })),
     pathOf,
     mkdir: () => Promise.resolve(),
-    remove: (name, isDirectory) => s3.delete(pathOf(isDirectory ? `${name}/` : name)),
+    remove: removingEach(signal, (name, isDirectory) => s3.delete(pathOf(isDirectory ? `${name}/` : name))),
     sourceOf: name => objects.get(name)!,
     // The object is read only if neither copy was made from the other.
     isEqual: async (name, file) =>

@@ -1,25 +1,32 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join, posix, relative } from 'node:path'
-import { hasCode, ignoring, ShoalError } from '../../../base/errors.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { inParallel } from '../../../base/index.ts'
 import { slashed } from '../../../base/machine-paths.ts'
-import type { FileClient, Located } from '../../../dht/client.ts'
+import { FileClient, namespaceRm, type Located } from '../../../dht/client.ts'
 import { downloadFiles, hasContent, type DownloadItem } from '../../../node/files/download.ts'
+import { listingAhead } from '../../../node/files/listing-ahead.ts'
 import { draftOf, localFailure, unfitName, type LocalSource } from '../../../node/files/local-file.ts'
 import { localKeys, type KeyOf } from '../../../node/files/local-names.ts'
 import { scanLocal, type LocalEntry } from '../../../node/files/local-tree.ts'
+import { makeDirectories } from '../../../node/files/make-directories.ts'
 import { unlessMissing, walkTree } from '../../../node/files/tree.ts'
 import type { IsLeftOut } from './sync-names.ts'
-import type { Listing } from './sync-plan.ts'
+import type { Entries, Listing } from './sync-plan.ts'
+
+/** Comparisons, deletions, or logs of tables at a time. */
+export const AT_ONCE = 16
 
 /** A directory that a sync reads or writes. Names are relative to it. */
 export interface Side {
   /** Undefined if the directory does not exist. */
   listing: Listing | undefined
   pathOf(name: string): string
-  mkdir(name: string): Promise<unknown>
-  /** A directory stays if it is not empty, as when it has excluded files. */
-  remove(name: string, isDirectory: boolean): Promise<unknown>
+  /** Creates directories with their parents. `onFailed` gets the error of one, and may throw it. */
+  mkdir(names: readonly string[], onFailed: (name: string, error: unknown) => void): Promise<void>
+  /** Logs and directories are removed in order. A directory stays if it is not empty, as when it has excluded files. */
+  remove(names: readonly string[], kind: keyof Entries): Promise<void>
   /** For a side that may take different names for the same one. */
   spelling?: {
     /** The error for a name that this side cannot have. */
@@ -60,7 +67,7 @@ export async function meshSide(
   const listing: Listing = new Map()
   const modifiedMs = new Map<string, number>()
   if (isThere) {
-    for await (const entry of walkTree(fs, root, { signal })) {
+    for await (const entry of walkTree(listingAhead(fs), root, { signal })) {
       const name = entry.path.slice(root === '/' ? 1 : root.length + 1)
       listing.set(name, entry.type === 'file' ? entry.sizeBytes : 'directory')
       modifiedMs.set(name, entry.modifiedMs)
@@ -72,8 +79,16 @@ export async function meshSide(
     listing: isThere ? listing : undefined,
     modifiedMs,
     pathOf,
-    mkdir: name => fs.mkdir(pathOf(name), { parents: true, signal }),
-    remove: name => unlessMissing(fs.rm(pathOf(name), { signal })).catch(ignoring('DIRECTORY_NOT_EMPTY')),
+    mkdir: (names, onFailed) =>
+      makeDirectories(fs, names.map(pathOf), {
+        signal,
+        onFailed: (index, error) => onFailed(names[index]!, error),
+      }),
+    async remove(names) {
+      const requests = names.map(name => ({ path: pathOf(name) }))
+      const ignored = ['NOT_FOUND', 'NOT_A_DIRECTORY', 'DIRECTORY_NOT_EMPTY'] as const
+      for await (const _ of FileClient.changeEach(fs, namespaceRm, requests, { signal, ignored }));
+    },
   }
 }
 
@@ -109,9 +124,15 @@ export async function localSide(
     skipped: tree?.skipped.filter(({ local }) => !isLeftOut(slashed(relative(root, local)), false)) ?? [],
     secrets: tree?.secrets.map(secret => ({ name: nameOf(secret), label: secret.local })) ?? [],
     pathOf,
-    mkdir: name => change(name, path => mkdir(path, { recursive: true })),
-    remove: (name, isDirectory) =>
+    mkdir: (names, onFailed) =>
+      inParallel(names, AT_ONCE, signal, async name => {
+        await change(name, path => mkdir(path, { recursive: true })).catch((error: unknown) =>
+          onFailed(name, error),
+        )
+      }),
+    remove: removingEach(signal, (name, isDirectory) =>
       change(name, path => (isDirectory ? removeIfEmpty(path) : rm(path, { force: true }))),
+    ),
     spelling: {
       unfit: unfitName,
       keysOf: names => localKeys(root, names),
@@ -127,6 +148,17 @@ export async function localSide(
     download: (files, events) =>
       downloadFiles(fs, files, { ...events, overwrite: true, resume: true, signal }),
   }
+}
+
+/** `Side.remove` for a side that removes one entry with each call. */
+export function removingEach(
+  signal: AbortSignal,
+  remove: (name: string, isDirectory: boolean) => Promise<unknown>,
+): Side['remove'] {
+  return (names, kind) =>
+    inParallel(names, kind === 'data' ? AT_ONCE : 1, signal, async name => {
+      await remove(name, kind === 'directories')
+    })
 }
 
 async function removeIfEmpty(path: string): Promise<void> {

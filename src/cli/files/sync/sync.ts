@@ -1,7 +1,7 @@
 import { invalidOption, invalidPath, ShoalError } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/index.ts'
 import { printable } from '../../../base/printable.ts'
-import { FileClient, normalisePath } from '../../../dht/client.ts'
+import { FileClient, namespaceTouch, normalisePath } from '../../../dht/client.ts'
 import { isPerFileError } from '../../../node/files/download.ts'
 import { leaseSnapshot } from '../../../node/files/leased-snapshot.ts'
 import { isLocalPath, onThisMachine } from '../../../node/files/local-paths.ts'
@@ -25,10 +25,7 @@ import {
   type LogPlan,
   type SyncPlan,
 } from './sync-plan.ts'
-import { localSide, meshSide, type CopyEvents, type OuterSide, type Side } from './sync-sides.ts'
-
-/** Comparisons, deletions, or logs of tables at a time. */
-const AT_ONCE = 16
+import { AT_ONCE, localSide, meshSide, type CopyEvents, type OuterSide, type Side } from './sync-sides.ts'
 
 /** What a user would miss after restoring a copy of `/`. */
 const NOT_IN_A_COPY_OF_ROOT = [
@@ -128,11 +125,12 @@ export async function syncFiles(
     for (const each of renames) await to.spelling?.rename(each.from, each.to)
     await applyPlan(plan, to, copy, summary, signal)
     // With the time of its object, the next sync recognizes a file without reading the object.
-    await inParallel(isUpload ? [...equal, ...copies.filter(isCopied)] : [], AT_ONCE, signal, async name => {
+    const touches = (isUpload ? [...equal, ...copies.filter(isCopied)] : []).flatMap(name => {
       const modifiedMs = outer.sourceOf?.(name).modifiedMs
-      if (modifiedMs !== undefined && !(equal.has(name) && modifiedMs === mesh.modifiedMs.get(name)))
-        await fs.touch(mesh.pathOf(name), { modifiedMs, create: false, signal })
+      const isDue = modifiedMs !== undefined && !(equal.has(name) && modifiedMs === mesh.modifiedMs.get(name))
+      return isDue ? [{ path: mesh.pathOf(name), modifiedMs, create: false }] : []
     })
+    for await (const _ of FileClient.changeEach(fs, namespaceTouch, touches, { signal }));
     progress[Symbol.dispose]()
     summary.report(shownPath(target), performance.now() - startedMs, settings)
   })
@@ -219,31 +217,30 @@ async function applyPlan(
   summary: TransferSummary,
   signal: AbortSignal,
 ): Promise<void> {
-  const remove = (names: string[], atOnce: number): Promise<void> =>
-    inParallel(names, atOnce, signal, async name => {
-      await target.remove(name, false)
-      summary.count('deleted')
-    })
-  const removeAll = async (entries: Entries): Promise<void> => {
-    await remove(entries.logs, 1)
-    await remove(entries.data, AT_ONCE)
-    for (const name of entries.directories) await target.remove(name, true)
+  const remove = async (names: string[], kind: 'logs' | 'data'): Promise<void> => {
+    await target.remove(names, kind)
+    for (const _ of names) summary.count('deleted')
   }
-  await target.mkdir('')
+  const removeAll = async (entries: Entries): Promise<void> => {
+    await remove(entries.logs, 'logs')
+    await remove(entries.data, 'data')
+    await target.remove(entries.directories, 'directories')
+  }
+  await target.mkdir([''], (_, error) => {
+    throw error
+  })
   await removeAll(obstacles)
-  await inParallel(directories, AT_ONCE, signal, async name => {
-    await target.mkdir(name).catch((error: unknown) => {
-      if (!isPerFileError(error)) throw error
-      summary.fail(target.pathOf(name), error)
-    })
+  await target.mkdir(directories, (name, error) => {
+    if (!isPerFileError(error)) throw error
+    summary.fail(target.pathOf(name), error)
   })
   const failed = await copy(data)
   const copyLog = async ({ table, isStream, diverged, copies }: LogPlan): Promise<void> => {
     if (failed.some(name => name.startsWith(table))) return
     const kept = isStream ? diverged.at(-1) : undefined
-    await remove(isStream ? diverged.slice(0, -1) : diverged, 1)
+    await remove(isStream ? diverged.slice(0, -1) : diverged, 'logs')
     for (const name of copies) if ((await copy([name])).length > 0) return
-    if (kept !== undefined && !copies.includes(kept)) await remove([kept], 1)
+    if (kept !== undefined && !copies.includes(kept)) await remove([kept], 'logs')
   }
   // A loop detects a checkpoint that is older or newer than its tables, but takes a missing one for new. So checkpoints
   // go before tables, and keep a record while they are replaced.

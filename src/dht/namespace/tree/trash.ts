@@ -42,6 +42,8 @@ export class Trash {
 
   delete(deletedMs: number): void {
     this.#removals.delete(deletedMs)
+    // Finding the first key of a Map takes a step for each key that was deleted before it.
+    if (this.#jumps.length === 0) return
     const oldestMs = this.oldestMs() ?? Infinity
     this.#jumps = this.#jumps.filter(([atMs]) => atMs > oldestMs)
   }

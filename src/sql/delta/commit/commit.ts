@@ -117,7 +117,7 @@ async function perform(
     case 'discard':
       // The folder goes first, so that no delayed rename moves a vector to the root afterwards.
       await store.remove(folder, { ...options, skipTrash: true })
-      await inBatches(vectorFiles, file => store.remove(inRoot(file), { ...options, skipTrash: true }))
+      await store.removeAll(vectorFiles.map(inRoot), { ...options, skipTrash: true })
       return { type: 'done' }
   }
 }

@@ -25,7 +25,8 @@ export async function removeFromLog(
   names: readonly string[],
   { signal }: AbortOptions,
 ): Promise<void> {
-  await inBatches(names, name => store.remove(`${table}/${LOG_FOLDER}/${name}`, { signal, skipTrash: true }))
+  const paths = names.map(name => `${table}/${LOG_FOLDER}/${name}`)
+  await store.removeAll(paths, { signal, skipTrash: true })
 }
 
 /** Lists the files that a VACUUM may remove at any time. It never expires, because a stalled VACUUM may resume. */

@@ -48,6 +48,7 @@ export async function vacuum(
   if (before === undefined) throw noTable(table)
   checkWriterProtocol(before)
   const { path: root } = before
+  const inRoot = ({ path }: { path: string }): string => `${root}/${path}`
   const retainMs = given ?? retentionMs(before)
   if (retainMs === undefined || !(retainMs >= 0))
     throw sqlInvalid(`${root} has no valid ${RETENTION_PROPERTY}: name a retention, as in RETAIN 168 HOURS`)
@@ -62,8 +63,7 @@ export async function vacuum(
     modifiedMs <= abandonedMs ? 'abandoned' : 'unfinished',
   )
   // Fence abandoned writes by deleting their pending commits. The next snapshot shows any that committed before that.
-  if (!dryRun)
-    await inBatches(abandoned, ({ path }) => store.remove(`${root}/${path}`, { signal, skipTrash: true }))
+  if (!dryRun) await store.removeAll(abandoned.map(inRoot), { signal, skipTrash: true })
   const snapshot = await loadSnapshot(files, root, options)
   if (snapshot?.metadata.id !== before.metadata.id) throw noTable(root)
   checkWriterProtocol(snapshot)
@@ -105,9 +105,7 @@ export async function vacuum(
   const isDue = garbage.length > 0 && snapshot.checkpointVersion !== snapshot.version
   if (!dryRun && isDue && folder !== undefined) await writeCheckpoint(files, snapshot, folder, options)
   if (!dryRun) {
-    await inBatches([...folders, ...single, ...expired], ({ path }) =>
-      store.remove(`${root}/${path}`, options),
-    )
+    await store.removeAll([...folders, ...single, ...expired].map(inRoot), options)
     const left = new Set(spared.map(({ path }) => path))
     for (const { name, paths } of markers) if (!paths.some(path => left.has(path))) finished.push(name)
     await removeFromLog(files, root, finished, options)

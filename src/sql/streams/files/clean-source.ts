@@ -1,4 +1,5 @@
 import { inParallel } from '../../../base/parallel.ts'
+import type { MoveOutcome } from '../../../rdd/plan/job-runner.ts'
 import { forgotten, type FileEntry, type Step } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'
 import type { Archive } from './archive.ts'
@@ -39,19 +40,20 @@ export async function* cleanSource(
         `cleanSource of the checkpoint ${options.checkpoint} leaves files that are in the directory of a table: ${namesOf([...ofTables])}. Keep tables outside the pattern`,
       )
     const outcomes: Record<'done' | 'changed' | 'taken', FileEntry[]> = { done: [], changed: [], taken: [] }
-    await inParallel(
-      loaded.filter(file => !ofTables.has(file)),
-      CONCURRENCY,
-      options.signal,
-      async (file, signal) => {
-        const outcome = await retry(() =>
-          archive === undefined
-            ? versions.removeUnchanged(file, { signal })
-            : versions.moveUnchanged(file, archive.pathOf(progress.head, file), { signal }),
-        )
-        outcomes[outcome].push(file)
-      },
-    )
+    const moves = loaded
+      .filter(file => !ofTables.has(file))
+      .map(file => ({ file, target: archive?.pathOf(progress.head, file) }))
+    const moved =
+      moves.length > 1
+        ? await retry(async () => await versions.moveAllUnchanged?.(moves, { signal: options.signal }))
+        : undefined
+    await inParallel(moves, CONCURRENCY, options.signal, async ({ file, target }, signal) => {
+      const moveAlone = (): Promise<MoveOutcome> =>
+        target === undefined
+          ? versions.removeUnchanged(file, { signal })
+          : versions.moveUnchanged(file, target, { signal })
+      outcomes[moved?.has(file.path) === true ? 'done' : await retry(moveAlone)].push(file)
+    })
     const { done, changed, taken } = outcomes
     const prefix = `the checkpoint ${options.checkpoint} will try again at its next start to remove files`
     if (changed.length > 0) warn(`${prefix} that have changed or are being written: ${namesOf(changed)}`)
