@@ -3,6 +3,7 @@ import { literal } from '../duckdb/sql-text.ts'
 import type { SharedLookup } from '../sources/catalog/named-tables.ts'
 import { deltaSource } from '../sources/delta/delta-source.ts'
 import type { FileValue } from '../duckdb/file-values.ts'
+import type { SqlValue } from '../duckdb/parameters.ts'
 
 /** How a query of a statement is bound and planned. */
 export interface Binding {
@@ -18,7 +19,7 @@ export interface Binding {
   /** Overrides the number of tasks per step. */
   parts?: number
   /** The parameters of a generated query. @default those of the script */
-  values?: Record<string, string | number | null> | undefined
+  values?: Record<string, SqlValue> | undefined
 }
 
 /** Makes all queries of a statement see the same versions of tables, and the same time. */

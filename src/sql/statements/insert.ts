@@ -14,10 +14,20 @@ import { isSign, isWord } from '../parser/tokens.ts'
 import type { TableColumn } from '../sources/table-source.ts'
 import { firstMisplaced, goesByName, positionWarning, surplusOf, withoutImplicit } from './column-matching.ts'
 import type { Cursor } from './cursor.ts'
-import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type Tokens } from './script.ts'
+import {
+  generated,
+  indexOfWord,
+  itemsOf,
+  outermost,
+  replacing,
+  wrapping,
+  type Script,
+  type Tokens,
+} from './script.ts'
 import { counted, type ParsedStatement, type ScriptQuery, type Session } from './session.ts'
 import { withTargetTypes } from './target-types.ts'
 import { Target } from './target.ts'
+import { constantColumns, queryOfLists } from './values-as-lists.ts'
 
 const TO_REPLACE = `MERGE replaces rows by key, saveAsTable()'s replaceWhere by a condition, and CREATE OR REPLACE TABLE all`
 
@@ -50,16 +60,27 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
     const head = { start: prefix.at(-1)!.end, end: start, text: ' FROM (' }
     return script.excerpt([...prefix, ...tokens], [head, ...edits, { start: end, end, text: ')' }])
   }
+  const constants = prefix.length === 0 ? constantColumns(script, rows) : undefined
   return {
     command: 'INSERT',
     query: queryWith([]),
+    // Rows of plain constants have no syntax to check.
+    ...(constants !== undefined && { syntax: generated('SELECT 1', position) }),
     writes: target.path,
     run: async session => {
       const { txn } = session
       const snapshot = await target.snapshot(session)
       if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
       const types = isByName ? [] : typesOf(snapshot, names)
-      const query = queryWith([...castsOf(script, rows, types), ...plainNumbers(script, rows, types)])
+      const [casts, numbers] = [castsOf(script, rows, types), plainNumbers(script, rows, types)]
+      const isUnedited = constants?.every(
+        (column, at) => (casts[at] ?? []).length === 0 || column.every(({ kind }) => kind === 'null'),
+      )
+      const lists =
+        constants && isUnedited && numbers.length === 0
+          ? queryOfLists(constants, types, tokens[0]!.start)
+          : undefined
+      const query = lists?.query ?? queryWith([...casts.flat(), ...numbers])
       const fields = names?.flatMap(name => fieldNamed(snapshot.fields, name) ?? []) ?? snapshot.fields
       const columns = {
         names: names ?? fields.map(({ name }) => name),
@@ -85,7 +106,11 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       const mayAddColumns = session.mergeSchema === true && !isByPosition && names === undefined
       const match = prefix.length > 0 || isByPosition ? [] : storedColumns(tokens, names, isByName)
       const table = { path: target.path, fields, match, mergesSchema: mayAddColumns }
-      const binding = { mergesSchema: mayAddColumns && isByName, mergesFrames: mayAddColumns }
+      const binding = {
+        mergesSchema: mayAddColumns && isByName,
+        mergesFrames: mayAddColumns,
+        values: lists?.values,
+      }
       const { version, rowCount, skipped } = await withTargetTypes(session, query, table, typed =>
         session.withQuery(typed, insert, binding),
       )
@@ -205,12 +230,13 @@ function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (D
  * As a query, VALUES coerces each column to one type: 2 next to 1.5 would become the string '2.0', a large integer next
  * to 1e3 would be rounded, and a string next to a number fails. Such items are passed as text, which the write casts
  * and checks.
+ * @returns the edits of each column
  */
 function castsOf(
   script: Script,
   rows: readonly Tokens[][],
   types: readonly (DataType | undefined)[],
-): Edit[] {
+): Edit[][] {
   const isText = ([token, next]: Tokens): boolean =>
     next === undefined &&
     (token!.kind === 'text' || token!.kind === 'parameter') &&
@@ -223,7 +249,7 @@ function castsOf(
   const isNested = (item: Tokens): boolean =>
     (isSign(item[0], '[', '{') && isSign(item.at(-1), ']', '}')) ||
     (item.length === 1 && Array.isArray(script.boundTo(item[0]!)))
-  return types.flatMap((type, column) => {
+  return types.map((type, column) => {
     const items = rows.flatMap(row => row.slice(column, column + 1))
     const values = items.filter(item => !isNull(item))
     const others = values.filter(item => !isText(item))

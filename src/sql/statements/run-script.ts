@@ -165,7 +165,8 @@ class ScriptRun<Query extends ScriptQuery> {
     await database.set('TimeZone', this.#options.timeZone ?? 'UTC').catch((error: unknown) => {
       throw error instanceof DuckError ? sqlInvalid(error.reason) : error
     })
-    for (const [index, { syntax, query = syntax }] of statements.entries()) {
+    for (const [index, statement] of statements.entries()) {
+      const query = statement.syntax ?? statement.query
       if (query === undefined) continue
       await this.#inStatement(index, () =>
         this.#inText(query, () => readStatement(query.sql, this.#script.valuesIn(query.sql), binder)),

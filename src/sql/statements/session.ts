@@ -129,9 +129,9 @@ export interface Outcome extends Omit<StatementReport, 'command'>, Pick<Binding,
 
 export interface ParsedStatement {
   command: StatementCommand
-  /** For checks of its syntax, and for EXPLAIN. */
+  /** For EXPLAIN, and for checks of its syntax unless it has `syntax`. */
   query?: EditedText
-  /** A query with its expressions, for checks of their syntax if it has no `query`. */
+  /** A query with its expressions, for checks of their syntax. */
   syntax?: EditedText
   /** The path of the table whose rows it writes. It records the session's `txn` there, or is skipped. */
   writes?: string | undefined
