@@ -257,8 +257,8 @@ function writtenTree(sql: string, json: string): Query | undefined {
   throw syntaxError(sql, answer.error_message, answer.position)
 }
 
-/** Matches all numbers that JSON.parse may change. Without a reviver, it is several times faster. */
-const INEXACT_NUMBER = /\d[.eE]|\d{16}|-0/
+/** Matches all numbers that JSON.parse may change, and few texts. Without a reviver, it is several times faster. */
+const INEXACT_NUMBER = /(?:":|[,[])(?:-0|-?(?:\d+[.eE]|\d{16}))/
 
 /** JSON.parse alone would round constants of 64 bits. */
 function keepingDigits(_key: string, value: unknown, { source }: { source?: string } = {}): unknown {

@@ -274,7 +274,11 @@ export function walk(tree: unknown, visit: (node: object) => boolean | void): vo
 
 function nodesIn<Node extends object>(tree: unknown, is: (node: object) => node is Node): Node[] {
   const found: Node[] = []
-  walk(tree, node => void (is(node) && found.push(node)))
+  walk(tree, node => {
+    if (is(node)) found.push(node)
+    // The value and the type of a constant are two thirds of a long list's tree.
+    return !isExpression(node) || node.class !== 'CONSTANT'
+  })
   return found
 }
 
