@@ -21,3 +21,22 @@ test(`a peer of ${PREVIOUS} leaves out the folder columns that a save does not d
     expect.arrayContaining([{ id: 1 }, { id: 2025 }]),
   )
 }, 120_000)
+
+test(`commands over many files work while a peer of ${PREVIOUS} remains`, async () => {
+  await using mesh = new CliMesh('previous-peers')
+  await run(released[PREVIOUS], mesh, ...UP, '--peers', '2')
+  const expectChanges = async (): Promise<void> => {
+    for (const peer of ['p1', 'p2']) {
+      const fs = <T>(...args: string[]): Promise<T> => mesh.json<T>('fs', ...args, '--peer', peer)
+      await fs('mkdir', '/a', '/b')
+      await fs('touch', '/a/1', '/a/2', '/a/3')
+      expect(await fs('mv', '/a/*', '/b')).toHaveLength(3)
+      expect(await fs('du', '/b')).toMatchObject({ entries: [{ files: 1 }, { files: 1 }, { files: 1 }] })
+      expect(await fs('rm', '--force', '/b/*', '/missing', '/a', '/b')).toHaveLength(5)
+    }
+  }
+  await expectChanges()
+  await run(released[PREVIOUS], mesh, 'stop', 'p2')
+  await mesh.up(...UP.slice(1))
+  await expectChanges()
+}, 240_000)

@@ -68,6 +68,14 @@ const commands: DhtCommand[] = [
   { type: 'undelete', path: '/d', deletedMs: 1, to: '/e' },
   { type: 'expunge', ageMs: 0 },
   { type: 'expire-leases' },
+  {
+    type: 'batch',
+    commands: [
+      { type: 'mkdir', path: '/m' },
+      { type: 'rm', path: '/m' },
+    ],
+    ignored: ['NOT_FOUND'],
+  },
   { type: 'fence-puts', index: 1 },
   {
     type: 'put-file',
