@@ -51,10 +51,13 @@ const UNLOCKED_SETTINGS = [
   'streaming_buffer_size',
   'allocator_bulk_deallocation_flush_threshold',
   'disabled_optimizers',
+  'enable_optimizer',
   'enable_profiling',
   'profiling_output',
   'tracked_metrics',
 ] as const
+/** From this many on, the optimizer is off while parameters are set: it takes half the time of each statement. */
+const MANY_PARAMETERS = 8
 /** The subfolder to which DuckDB spills. */
 const SPILL = 'spill'
 
@@ -184,7 +187,10 @@ export class Database implements AsyncDisposable {
     await this.set('TimeZone', timeZone)
     const types: string[] = []
     this.#parameters = { types, values }
-    for (const [name, given] of decodeRows<[string, unknown]>(values)) {
+    const parameters = [...decodeRows<[string, unknown]>(values)]
+    const areMany = parameters.length >= MANY_PARAMETERS
+    if (areMany) this.runLater('SET SESSION enable_optimizer = false')
+    for (const [name, given] of parameters) {
       // A variable that is not set is NULL.
       if (given === null) continue
       const { value, type } = boundValue(this.library, name, given)
@@ -195,6 +201,7 @@ export class Database implements AsyncDisposable {
       if (constant !== undefined) this.runLater(`${start} ${constant}`)
       else await this.#enqueue(() => this.#connection.run(`${start} $1`, [value], [type]))
     }
+    if (areMany) this.runLater('RESET SESSION enable_optimizer')
   }
 
   /** Equal for connections with the same time zone and the same types of parameters. @param withValues And the same values. */

@@ -55,3 +55,8 @@ test('numbers, texts and dates are set in one call, before the first statement',
   await database.run('SELECT 2')
   expect(run).toHaveBeenCalledTimes(3)
 })
+
+test('queries are optimized after many parameters were set', async () => {
+  await using database = await openWith(Array.from({ length: 20 }, (_, n) => n))
+  expect(await database.rows(`SELECT current_setting('enable_optimizer')`)).toEqual([[true]])
+})
