@@ -30,7 +30,7 @@ export function table<Row>(
 ): string {
   const lines = rows.map((row, index) => columns.map(([, cell]) => asOneLine(String(cell(row, index) ?? ''))))
   const widths = columns.map(([title], at) =>
-    lines.reduce((most, line) => Math.max(most, stringWidth(line[at]!)), stringWidth(title)),
+    lines.reduce((most, line) => Math.max(most, widthOf(line[at]!)), widthOf(title)),
   )
   return foldedInto(widths, width)
     .map(shown => {
@@ -78,6 +78,11 @@ function foldedInto(widths: readonly number[], width: number): number[][] {
 }
 
 function padded(text: string, width: number, isRight: boolean): string {
-  const spaces = ' '.repeat(Math.max(0, width - stringWidth(text)))
+  const spaces = ' '.repeat(Math.max(0, width - widthOf(text)))
   return isRight ? spaces + text : text + spaces
+}
+
+/** Beyond ASCII, as for the `×3` in each line of a listing, string-width segments the text, which is slow. */
+function widthOf(text: string): number {
+  return /^[ -~À-ÿ]*$/.test(text) ? text.length : stringWidth(text)
 }
