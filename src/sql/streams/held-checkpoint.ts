@@ -114,7 +114,7 @@ export class HeldCheckpoint implements AsyncDisposable {
       sequence => sequence < this.#state.sequence && !this.#state.needs(sequence),
     )
     const paths = replaced.map(sequence => `${this.#directory}/${recordName(sequence)}`)
-    await this.#files.store.removeAll(paths, { ...options, skipTrash: true })
+    await Promise.all(paths.map(path => this.#files.store.remove(path, { ...options, skipTrash: true })))
   }
 
   #lost(): ShoalError {
