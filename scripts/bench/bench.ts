@@ -21,6 +21,7 @@ import { files } from './files.ts'
 import { heavy, HEAVY_CASES, HEAVY_PARTS, type HeavyOptions } from './heavy/heavy.ts'
 import { hotPaths } from './hot-paths.ts'
 import { idle } from './idle.ts'
+import { interfaces, type InterfacesOptions } from './interfaces/interfaces.ts'
 import { latency } from './latency.ts'
 import { KEPT_ACTIONS } from './machines/kept.ts'
 import { machines, SHAPES, type MachinesOptions } from './machines/machines.ts'
@@ -75,6 +76,7 @@ type BenchOptions = HeavyOptions &
   AnalyticsOptions &
   ChangesOptions &
   ConnectorsOptions &
+  InterfacesOptions &
   MachinesOptions &
   MemoryOptions &
   PeersOptions &
@@ -111,6 +113,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'hot-paths': hotPaths,
   http,
   webhdfs: webHdfs,
+  interfaces,
   iterations,
   failover,
   machines,
@@ -151,6 +154,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
 
 /** Defaults that differ for one benchmark. */
 const OWN_DEFAULTS: Record<string, Partial<BenchOptions>> = {
+  interfaces: { mesh: [3, 1] },
   machines: { scales: [4], tpcdsScale: 4 },
   network: { scales: [1] },
   'plan-rows': { scales: [4] },
@@ -177,7 +181,12 @@ const program = new Command('npm run bench --')
   .addOption(size('--size', '4gb', 'data of memory'))
   .addOption(size('--memory', '512mb', 'of each peer of memory and sql-memory'))
   .addOption(size('--values', '700mb', 'table of sql-memory'))
-  .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
+  .option(
+    '--mesh <peers,workers>',
+    'of sql-memory; in interfaces 3,1 by default',
+    listOf(wholeNumber('--mesh', 1, 64)),
+    [1, 1],
+  )
   .option(
     '--scales <list>',
     'of TPC-H in tables and frames; in machines and plan-rows 4 by default, and in network 1',
@@ -232,7 +241,7 @@ const program = new Command('npm run bench --')
   )
   .option(
     '--match <regex>',
-    'selects jobs of analytics, machines, network and regressions by name, such as nested/ or tpch/q5',
+    'selects jobs of analytics, interfaces, machines, network and regressions by name, such as nested/ or tpch/q5',
     text => new RegExp(text),
   )
   .option(
@@ -283,7 +292,7 @@ const program = new Command('npm run bench --')
   .addOption(names('--cases', 'of heavy', HEAVY_CASES))
   .option(
     '--scale <factor>',
-    'of the number of rows in heavy, changes and analytics',
+    'of the number of rows in heavy, changes and analytics, and of the inputs of interfaces',
     numberFrom('--scale', 0.005, 10),
     1,
   )

@@ -55,7 +55,7 @@ export function treeSeconds(pid: number): number {
 }
 
 /** Parents come before their children. Linux lists children by thread, and a JVM starts them from any thread. */
-function treeOf(pid: number): number[] {
+export function treeOf(pid: number): number[] {
   const children = readdirSync(`/proc/${pid}/task`).flatMap(thread =>
     readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ').filter(Boolean),
   )

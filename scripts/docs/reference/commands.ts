@@ -28,7 +28,7 @@ export function commandsPage(): string {
 }
 
 /** Without the hidden ones. */
-function subcommands(parent: Command): Command[] {
+export function subcommands(parent: Command): Command[] {
   const visible = parent.createHelp().visibleCommands(parent)
   return parent.commands.filter(command => visible.includes(command))
 }

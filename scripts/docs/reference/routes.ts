@@ -60,8 +60,8 @@ const DETAILS: Partial<Record<string, string>> = {
 }
 
 /** The routes of a peer's HTTP server. */
-export function routesPage(): string {
-  const routes = allRoutes({
+export function servedRoutes(): Route[] {
+  return allRoutes({
     // Only the handlers use the mesh, and none is called.
     mesh: {} as Mesh,
     ticket: () => '',
@@ -70,7 +70,10 @@ export function routesPage(): string {
     meshKey: () => new Uint8Array(),
     log: silentLogger,
   })
-  const byArea = Map.groupBy(routes, ({ path }) => AREAS.findLast(({ paths }) => paths.test(path)))
+}
+
+export function routesPage(): string {
+  const byArea = Map.groupBy(servedRoutes(), ({ path }) => AREAS.findLast(({ paths }) => paths.test(path)))
   return blocks(
     '# HTTP routes',
     'Every peer serves these routes, by default on 127.0.0.1 and the first free port from 4040. Pass the token of `shoal token` as `Authorization: Bearer TOKEN`.',
