@@ -125,7 +125,7 @@ export const COMMAND_CASES: Cases = {
     'Mesh.sql: columns',
   ),
   'shoal sql: script': on(rows.script, (text, lab) => lab.shoalWithInput(text, 'sql'), 'Mesh.execute'),
-  'shoal types': shoal(rows.tables, 'types', 'Mesh.execute: information_schema'),
+  'shoal types': shoal(rows.tables, 'types', 'Mesh.sql: SHOW ALL TABLES'),
   'shoal repl': on(rows.script, (text, lab) =>
     lab.shoalWithInput(
       text

@@ -115,7 +115,7 @@ export const ROUTE_CASES: Cases = {
     (text, lab) => lab.http('POST /api/v1/sql', JSON.stringify({ sql: text })),
     'Mesh.execute',
   ),
-  'POST /api/v1/tables': request(rows.tables, 'POST /api/v1/tables', 'Mesh.execute: information_schema'),
+  'POST /api/v1/tables': request(rows.tables, 'POST /api/v1/tables', 'Mesh.sql: SHOW ALL TABLES'),
 
   'WebHDFS OPEN': webHdfs(files.file, 'GET', 'OPEN&data=true', 'FileSystem.get'),
   'WebHDFS LISTSTATUS': webHdfs(files.directory, 'GET', 'LISTSTATUS', 'FileSystem.ls'),

@@ -81,9 +81,7 @@ export const SQL_CASES: Cases = {
   'Mesh.execute: DESCRIBE HISTORY': on(the.commits, (name, { mesh }) =>
     mesh.execute(`describe history ${name}`),
   ),
-  'Mesh.execute: information_schema': on(the.tables, (_, { mesh }) =>
-    mesh.execute('from information_schema.columns'),
-  ),
+  'Mesh.sql: SHOW ALL TABLES': on(the.tables, (_, { mesh }) => mesh.sql('show all tables').collect()),
 
   'FrameReader.table': on(the.table, (name, { mesh }) => mesh.read.table(name).collect(), 'Mesh.sql'),
   'FrameReader.csv': on(the.csv, (path, { mesh }) => mesh.read.csv(path).collect(), 'Mesh.sql'),
