@@ -1,5 +1,6 @@
 /** The entry point for the processes that answer other people's queries. */
 export {
+  describeTables,
   resolveTables,
   type MirrorColumn,
   type MirrorFacts,

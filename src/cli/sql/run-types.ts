@@ -1,9 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { toWire } from '../../base/errors.ts'
-import { folded, identifier } from '../../sql/duckdb/sql-text.ts'
+import { folded } from '../../sql/duckdb/sql-text.ts'
 import { withLists, type SqlContext } from '../../sql/index.ts'
-import { containsType, isUnnamedStruct, VARCHAR } from '../../rows/types/data-type.ts'
-import { parseSqlType, sqlName } from '../../rows/types/duckdb-types.ts'
+import { describeTables } from '../../sql/serving.ts'
+import { containsType, isUnnamedStruct, VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
+import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { attachedToCompute } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
@@ -54,27 +55,18 @@ export async function declareTables(mesh: SqlContext, signal: AbortSignal, names
   const missing = new Set(names.filter(name => !found.has(folded(name))))
   const problems = Array.from(missing, name => `there is no table or view ${name}`)
   const lines = names.length === 0 ? [TITLE, HEAD] : [TITLE, LIMITED, HEAD]
-  for (const { name, type } of chosen) {
-    try {
-      lines.push(`    ${key(name)}: {`, ...(await columnLines(mesh, name, type, signal)), '    }')
-    } catch (error) {
-      signal.throwIfAborted()
-      problems.push(`cannot read the ${type} ${name}: ${toWire(error).message}`)
-    }
+  for (const table of await describeTables(mesh, chosen, {}, signal)) {
+    if ('error' in table)
+      problems.push(`cannot read the ${table.type} ${table.name}: ${toWire(table.error).message}`)
+    else lines.push(`    ${key(table.name)}: {`, table.columns.map(columnLine).join('\n'), '    }')
   }
   return { text: [...lines, '  }', '}'].join('\n'), problems }
 }
 
-async function columnLines(mesh: SqlContext, name: string, type: string, signal: AbortSignal) {
-  // Only DESCRIBE tells NOT NULL. Views have no constraints, and it cannot describe all of their types.
-  const described = type === 'table' && (await mesh.execute(`DESCRIBE ${identifier(name)}`, { signal }))
-  const rows = described ? await described.table?.collect({ signal }) : []
-  return (await mesh.table(name).columns({ signal })).map(({ name, type: typeName }, at) => {
-    const type = parseSqlType(typeName)
-    // Rows have fixed arrays as lists, and a column with an unnamed struct as text.
-    const read = sqlName(containsType(type, isUnnamedStruct) ? VARCHAR : withLists('', type).type)
-    return `      ${key(name)}: ${JSON.stringify(rows?.[at]?.['null'] === 'NO' ? `${read} NOT NULL` : read)}`
-  })
+function columnLine({ name, type, isRequired }: TypedColumn & { isRequired: boolean }): string {
+  // Rows have fixed arrays as lists, and a column with an unnamed struct as text.
+  const read = sqlName(containsType(type, isUnnamedStruct) ? VARCHAR : withLists('', type).type)
+  return `      ${key(name)}: ${JSON.stringify(isRequired ? `${read} NOT NULL` : read)}`
 }
 
 const key = (name: string): string => (/^[a-z_]\w*$/i.test(name) ? name : JSON.stringify(name))

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { changesBetween, declareTables } from '../../../src/cli/sql/run-types.ts'
 import { createLocal } from '../../../src/index.ts'
+import { Database } from '../../../src/sql/duckdb/database.ts'
 
 const { signal } = new AbortController()
 
@@ -49,4 +50,13 @@ test('added, dropped and changed columns are named', () => {
     'shops.größe was DOUBLE, and is now absent',
     'shops.size was absent, and is now DOUBLE',
   ])
+})
+
+test('tables are declared without a query for each', async () => {
+  await using mesh = createLocal()
+  await mesh.execute('create table a (id int not null); create table b (id int); create table c (id int)')
+  using open = vi.spyOn(Database, 'open')
+  const { text } = await declareTables(mesh, signal)
+  expect(text.match(/INTEGER.*"/g)).toEqual(['INTEGER NOT NULL"', 'INTEGER"', 'INTEGER"'])
+  expect(open).toHaveBeenCalledOnce()
 })

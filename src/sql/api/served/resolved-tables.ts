@@ -1,8 +1,11 @@
 import { inParallel } from '../../../base/index.ts'
+import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { environmentOf } from '../../../rdd/dataset/context.ts'
 import { Database } from '../../duckdb/database.ts'
 import { withZones } from '../../duckdb/instants.ts'
 import type { QueryOptions } from '../../query/sql-options.ts'
+import type { TableLookup } from '../../sources/files-source.ts'
+import type { TableSource } from '../../sources/table-source.ts'
 import type { MirrorColumn } from './mirror-columns.ts'
 import type { SqlContext } from '../sql-context.ts'
 import { queryOf, Table } from '../table.ts'
@@ -36,8 +39,7 @@ export async function resolveTables(
   const columns = new Map<string, MirrorColumn[]>()
   const errors = new Map<string, unknown>()
   await using database = await Database.open({ signal })
-  const { files: resolver, connection, onWarning: warn } = environment
-  const lookup = { resolver, connection, warn, database, signal, isZoned }
+  const lookup = lookupOf(context, database, isZoned, signal)
   const described = new MirrorColumns(lookup, { runsJobs: false, options: { signal } })
   await inParallel(names, LOOKUPS_AT_ONCE, signal, async name => {
     try {
@@ -56,4 +58,57 @@ export async function resolveTables(
       async () => new SqlQuery(sql, options, tables, { environment, workers, store }),
     )
   return { columns, errors, query }
+}
+
+/** A stored table or view with its columns, or with the reason why they cannot be read. */
+export type DescribedTable = { name: string; type: 'table' | 'view' } & (
+  | { columns: (TypedColumn & { isRequired: boolean })[] }
+  | { error: unknown }
+)
+
+/**
+ * The columns of many stored tables and views, without a job. Tables need only their logs. Views are bound one after the
+ * other, because each binding beside another would start an instance of DuckDB.
+ */
+export async function describeTables(
+  context: SqlContext,
+  stored: readonly Pick<DescribedTable, 'name' | 'type'>[],
+  options: QueryOptions,
+  signal: AbortSignal,
+): Promise<DescribedTable[]> {
+  const action = { runsJobs: false, options: { signal } }
+  const { tables, isZoned } = (await queryOf(context.sql('', options), { signal })).spec
+  await using database = await Database.open({ signal })
+  const lookup = lookupOf(context, database, isZoned, signal)
+  const sources = new Map<string, TableSource | undefined>()
+  await inParallel(stored, LOOKUPS_AT_ONCE, signal, async ({ name, type }) => {
+    // The query below reports why a table cannot be read.
+    if (type === 'table') sources.set(name, await tables.findAhead(name, lookup).catch(() => undefined))
+  })
+  const described: DescribedTable[] = []
+  for (const { name, type } of stored) {
+    try {
+      const found = sources.get(name)
+      const source = found ?? (await queryOf(context.table(name, options), { signal }))
+      const columns = (await source.columns(action)).map((column, at) => ({
+        ...column,
+        isRequired: found?.snapshot?.fields[at]?.nullable === false,
+      }))
+      described.push({ name, type, columns })
+    } catch (error) {
+      signal.throwIfAborted()
+      described.push({ name, type, error })
+    }
+  }
+  return described
+}
+
+function lookupOf(
+  context: SqlContext,
+  database: Database,
+  isZoned: boolean,
+  signal: AbortSignal,
+): TableLookup {
+  const { files: resolver, connection, onWarning: warn } = environmentOf(context)
+  return { resolver, connection, warn, database, signal, isZoned }
 }
