@@ -1,3 +1,4 @@
+const CONTROL = /[^ -~\xa0-\uffff]/
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 /**
@@ -5,6 +6,8 @@ const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\
  * `JSON.stringify` leaves get an escape that JSON has too.
  */
 export function printable(text: string): string {
+  // This runs for each cell of a result, and a test costs half as much as a replacement that finds nothing.
+  if (!CONTROL.test(text)) return text
   return text.replace(/\p{Cc}/gu, control => {
     const hex = control.charCodeAt(0).toString(16).padStart(2, '0')
     return ESCAPES[control] ?? (control < ' ' ? `\\x${hex}` : `\\u00${hex}`)

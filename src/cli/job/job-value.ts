@@ -1,13 +1,14 @@
 import { isTemporal } from '../../base/temporal.ts'
 import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
-import { printData, printJson, shown } from '../terminal/terminal.ts'
+import { printData, printJson, printLines, shown } from '../terminal/terminal.ts'
+import { rowLine } from './row-line.ts'
 
 /** Prints a job's result: one array element per line, and strings unquoted. */
-export function printValue(value: unknown, settings: Settings): void {
+export function printValue(value: unknown, settings: Pick<Settings, 'json'>): void {
   if (settings.json) printJson({ result: plain(value) })
   else if (Array.isArray(value))
-    for (const row of value) printData(typeof row === 'string' ? row : shown(row))
+    printLines(value, row => (typeof row === 'string' ? row : rowLine(row)), printData)
   else if (value !== undefined) printData(typeof value === 'string' ? value : shown(value))
 }
 

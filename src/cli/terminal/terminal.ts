@@ -1,7 +1,9 @@
 import { once } from 'node:events'
-import { inspect } from 'node:util'
+import { inspect, type InspectOptions } from 'node:util'
 import picocolors from 'picocolors'
 import { asOneLine, forTerminal, withOwnColors } from './own-colors.ts'
+
+const WRITE_CHARS = 2 ** 16
 
 /** Exits quietly on EPIPE, as in `shoal fs cat … | head`. */
 export function quietOnBrokenPipe(): void {
@@ -30,6 +32,24 @@ export function print(text: string): void {
 export function printData(text: string): void {
   if (process.stdout.isTTY) print(text)
   else process.stdout.write(`${text}\n`)
+}
+
+/** A write costs more than a line, so this joins the lines of some items for each call of `write`. */
+export function printLines<Item>(
+  items: readonly Item[],
+  lineOf: (item: Item) => string,
+  write: (text: string) => void,
+): void {
+  let lines: string[] = []
+  let chars = 0
+  for (const item of items) {
+    const line = lineOf(item)
+    lines.push(line)
+    if ((chars += line.length + 1) < WRITE_CHARS) continue
+    write(lines.join('\n'))
+    ;[lines, chars] = [[], 0]
+  }
+  if (lines.length > 0) write(lines.join('\n'))
 }
 
 /** Like `printData`, for a line with a path, whose line breaks a terminal shows escaped too. */
@@ -87,7 +107,7 @@ export const colors = colorsOf(process.stdout)
 /** Colours for stderr. */
 export const errorColors = colorsOf(process.stderr)
 
-export function shown(value: unknown): string {
+export function shown(value: unknown, options: InspectOptions = {}): string {
   const isColored = process.stdout.isTTY === true && hasColors(process.stdout)
-  return isColored ? withOwnColors(inspect(value, { colors: true })) : inspect(value)
+  return isColored ? withOwnColors(inspect(value, { ...options, colors: true })) : inspect(value, options)
 }
