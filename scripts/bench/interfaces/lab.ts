@@ -33,7 +33,14 @@ export class Lab implements AsyncDisposable {
   }
 
   static async start(peers: number, workers: number, scale: number): Promise<Lab> {
-    return new Lab(await BenchMesh.start({ peers, workers, resultCache: false, onWarning: () => {} }), scale)
+    const bench = await BenchMesh.start({ peers, workers, resultCache: false, onWarning: () => {} })
+    // Otherwise the first case that runs a job would pay for the start of the workers.
+    await bench.mesh
+      .range(0, 10_000, 1, 2 * peers * workers)
+      .map(id => ({ id }))
+      .toDF()
+      .count()
+    return new Lab(bench, scale)
   }
 
   get mesh(): Mesh {

@@ -14,6 +14,12 @@ const ignore = (): void => {}
 const result = async (job: Promise<DetachedJob<unknown>>): Promise<unknown> => await (await job).result()
 
 const tenth = from(the.distinctNumbers, async rdd => ({ rdd, count: Math.ceil((await rdd.count()) / 10) }))
+/** A connection remembers the bad records of the files that it has read. */
+const unreadCsv = from(the.csv, async (source, lab) => {
+  const path = lab.path()
+  await lab.fs.cpTree(source, path)
+  return path
+})
 const buckets = fresh(10_000, 'buckets', count => count)
 const datasets = fresh(50, 'datasets', (count, { mesh }) =>
   files.times(count, id => mesh.parallelize([id], 1)),
@@ -173,7 +179,7 @@ export const RDD_CASES: Cases = {
   'RDD.forEachPartitionAsync': on(the.numbers, rdd =>
     rdd.forEachPartitionAsync(values => values.forEach(ignore)),
   ),
-  'RDD.badRecords': on(the.csv, (path, { mesh }) =>
+  'RDD.badRecords': on(unreadCsv, (path, { mesh }) =>
     mesh.jsonLines(path, { mode: 'dropmalformed' }).badRecords(),
   ),
   'RDD.getNumPartitions': on(files.directory, (path, { mesh }) => mesh.textFile(path).getNumPartitions()),
