@@ -17,11 +17,13 @@ export function storedNames(
   byId.delete(undefined)
   if (byId.size === 0 && Object.values(mapping ?? {}).some(key => typeof key === 'number'))
     throw badContent(path, 'it has no field ids, by which its Delta table maps columns')
+  // A wide file is asked for each of its columns, with the same list.
+  const sets = new WeakMap<readonly string[], Set<string>>()
   return (field, names) => {
     // A mapped field is never found by its logical name, which a dropped column may have had.
     const key = mapping === undefined ? field.at(-1) : mapping[JSON.stringify(field)]
     const name = typeof key === 'number' ? byId.get(key) : key
-    if (name === undefined || names.includes(name)) return name
+    if (name === undefined || sets.getOrInsertComputed(names, () => new Set(names)).has(name)) return name
     // Delta column names are case-insensitive.
     return names.find(each => each.toLowerCase() === name.toLowerCase())
   }

@@ -142,7 +142,10 @@ function fitterOf(shape: ValueShape, path: string[], fitting: Fitting): Convert 
   let names: (string | undefined)[] | undefined
   return struct => {
     if (!isRow(struct)) return struct
-    names ??= fields.map(({ name }) => fitting.storedName([...path, name], Object.keys(struct)))
+    if (names === undefined) {
+      const keys = Object.keys(struct)
+      names = fields.map(({ name }) => fitting.storedName([...path, name], keys))
+    }
     const values = names.map(own => (own === undefined ? null : struct[own]))
     return Object.fromEntries(
       fields.map(({ name, fit }, at) => [name, fit === undefined ? values[at] : fit(values[at])]),
