@@ -3,7 +3,7 @@ import * as the from './file-inputs.ts'
 import { drain, type Lab } from './lab.ts'
 
 /** More lines than any input has. */
-export const ALL_LINES = 100_000_000
+export const ALL_LINES = 10_000_000
 
 async function readEach(paths: readonly string[], read: (path: string) => Promise<unknown>): Promise<void> {
   await the.many(paths.length, index => read(paths[index] ?? ''))
