@@ -4,6 +4,7 @@ import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
 import { KEY_BUILTINS } from './builtins/key-builtins.ts'
+import { POSITION_BUILTINS, POSITION_MODELS } from './builtins/position-builtins.ts'
 import { RESULT_BUILTINS } from './builtins/result-builtins.ts'
 import { COPY_BUILTINS } from './builtins/copy-builtins.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
@@ -110,6 +111,7 @@ const RECORD_BUILTINS: Record<string, BuiltinFactory> = {
 
 const SHARED: Record<string, BuiltinFactory> = {
   ...SHARED_BUILTINS,
+  ...POSITION_BUILTINS,
   ...SAMPLING_BUILTINS,
   ...SKETCH_BUILTINS,
   ...STREAM_BUILTINS,
@@ -126,6 +128,7 @@ const MODELS: Record<string, BuiltinFactory> = {
   ...RECORD_BUILTINS,
   ...SHARED_BUILTINS,
   ...SHARED_MODELS,
+  ...POSITION_MODELS,
   ...SAMPLING_MODELS,
   ...STREAM_MODELS,
 }

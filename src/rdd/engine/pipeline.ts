@@ -2,11 +2,13 @@ import { generateFunction } from '../../rows/codec/generated-function.ts'
 import {
   syncBlocksOf,
   blocksOf,
+  resumedBlocks,
   returnedBlocks,
   type BlockSource,
   type PulledRows,
 } from '../task/blocks/block-source.ts'
-import type { Block, SourceShape } from '../task/blocks/block.ts'
+import type { Block, Pulled, SourceShape } from '../task/blocks/block.ts'
+import { starterOf } from './builtins/position-builtins.ts'
 import { ExternalSort } from './sort/external-sort.ts'
 import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
@@ -36,7 +38,8 @@ type YieldLoop = Loop<YieldState, IterableIterator<unknown>>
 /** A pipeline breaker: a step over a whole partition, with the fused loop that feeds it. */
 type PipelineBreaker =
   | (Extract<ResolvedStep, { op: 'sort' }> & { loop: Loop<ExternalSort>; keysOf: KeysOf })
-  | (Extract<ResolvedStep, { op: 'mapPartitions' | 'stream' }> & { loop: YieldLoop })
+  | (Extract<ResolvedStep, { op: 'mapPartitions' }> & { loop: YieldLoop })
+  | (Extract<ResolvedStep, { op: 'stream' }> & { loop: YieldLoop })
 
 /** What a pipeline needs of the task that runs it. */
 export interface PipelineContext extends StreamContext {
@@ -138,14 +141,35 @@ export class Pipeline<State, Result = number> {
         const blocks = streamedBlocks(breaker.fn as StreamFunction, input, context, partitions.next().value)
         current = { kind: 'stream', blocks, memory: context.reservation(breaker.operator) }
       } else {
-        const input = new RowIterator(slices(breaker.loop, await syncBlocksOf(current), context, isSource))
         const partition = partitions.next().value ?? context.partition
-        const call = (): unknown => Reflect.apply(breaker.fn, undefined, [input, partition])
-        current = await returnedSource({ ...breaker, call, input }, context)
+        current = await mappedPartition(breaker, { source: current, isSource, partition }, context)
       }
     }
     return current
   }
+}
+
+/** A function over a partition reads a synchronous iterator, so a stream must be buffered, unless the function can take it in slices. */
+async function mappedPartition(
+  breaker: Extract<PipelineBreaker, { op: 'mapPartitions' }>,
+  { source, isSource, partition }: { source: BlockSource; isSource: boolean; partition: number },
+  context: PipelineContext,
+): Promise<BlockSource> {
+  const sync = async (): Promise<BlockSource> => {
+    const input = new RowIterator(slices(breaker.loop, await syncBlocksOf(source), context, isSource))
+    const call = (): unknown => Reflect.apply(breaker.fn, undefined, [input, partition])
+    return await returnedSource({ ...breaker, call, input }, context)
+  }
+  const start = source.kind === 'stream' || source.kind === 'sliced' ? starterOf(breaker.fn) : undefined
+  if (start === undefined) return await sync()
+  const outputs = async function* (): AsyncGenerator<Pulled, void, undefined> {
+    const mapSlice = start(partition)
+    for await (const slice of streamedSlices(breaker.loop, source, context, isSource)) {
+      const input = new RowIterator([slice])
+      yield { iterator: mapSlice(input), isDone: false, isContinued: true, input }
+    }
+  }
+  return { kind: 'sliced', stream: () => resumedBlocks(outputs()), sync, made: true }
 }
 
 /** The call of a function over a whole partition. */
@@ -221,6 +245,7 @@ async function drive<State>(
       context.checkCancelled()
       const next = runSlice(loop, block, position, state, context)
       if (isSource) countRead(block, position, next, context)
+      if (block.pulled?.isContinued) block.isMidSlice = block.pulled.isDone
       const written = hooks.slice?.(block.isMidSlice)
       if (written !== undefined) await written
       if (next < 0) return

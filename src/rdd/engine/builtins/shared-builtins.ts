@@ -54,38 +54,6 @@ export const SHARED_BUILTINS: Record<string, BuiltinFactory> = {
     },
   /** forEachPartition: the return value is ignored, but a promise is awaited. */
   forPartition: (fn: (elements: Elements) => unknown) => (elements: Elements) => after(fn(elements), null),
-  /**
-   * repartition: assigns targets round-robin, as pairs [target, element]. Each partition starts at a different target,
-   * so that small ones spread evenly.
-   */
-  dealOut: (partitions: number) =>
-    function* (elements: Elements, index: number) {
-      let target = index % partitions
-      for (const element of elements) {
-        yield [target, element]
-        target = (target + 1) % partitions
-      }
-    },
-  /** zipWithIndex: pairs [element, index]. @param starts The first index of each partition. */
-  indexFrom: (starts: readonly number[]) =>
-    function* (elements: Elements, partition: number) {
-      let place = starts[partition]!
-      for (const element of elements) yield [element, place++]
-    },
-  /** zipByIndex: pairs [index, element]. */
-  placesFirst: (starts: readonly number[]) =>
-    function* (elements: Elements, partition: number) {
-      let place = starts[partition]!
-      for (const element of elements) yield [place++, element]
-    },
-  uniqueIds: (partitions: number) =>
-    function* (elements: Elements, partition: number) {
-      let id = partition
-      for (const element of elements) {
-        yield [element, id]
-        id += partitions
-      }
-    },
 
   /** treeAggregate, treeReduce, reduceByKeyLocally: folds one partition into one value. */
   foldPartition: (fold: Binary, encoded: Uint8Array) => (elements: Elements) => {

@@ -30,6 +30,8 @@ export type BlockSource =
    * files or a query, so the row codec does not change them.
    */
   | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryReservation; made?: true; canSpill?: true }
+  /** The output of a function that takes its input slice by slice, unless the reader is synchronous. Only one method is called. */
+  | { kind: 'sliced'; stream(): AsyncIterable<Block>; sync(): Promise<BlockSource>; made: true }
   | {
       kind: 'chunks'
       chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
@@ -68,6 +70,10 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
     yield* source.blocks
     return
   }
+  if (source.kind === 'sliced') {
+    yield* source.stream()
+    return
+  }
   const { decoder } = source
   for await (const chunk of source.chunks) {
     for (const block of decoder.push(chunk)) yield block
@@ -87,6 +93,7 @@ export async function syncBlocksOf(source: BlockSource): Promise<Iterable<Block>
     for (const open of source.parts) opened.push(await syncBlocksOf(await open(true)))
     return joined(opened)
   }
+  if (source.kind === 'sliced') return await syncBlocksOf(await source.sync())
   if (source.kind === 'stream') return await buffered(source)
   const { chunks, decoder, memory } = source
   if (isSync(chunks)) return decoded(chunks, decoder)
@@ -215,6 +222,28 @@ export function* returnedBlocks(
   } finally {
     if (!pulled.isDone) pulled.iterator.return?.()
   }
+}
+
+/** Like `returnedBlocks`, for a result that comes in slices. Blocks end at the same elements, so the output has the same bytes. */
+export async function* resumedBlocks(slices: AsyncIterable<Pulled>): AsyncGenerator<Block, void, undefined> {
+  let count = 1
+  let missing = count
+  for await (const pulled of slices) {
+    try {
+      while (!pulled.isDone) {
+        const block = pulledBlock(pulled, missing)
+        yield block
+        missing -= block.end
+        if (missing === 0) missing = count = Math.min(2 * count, PULLED_MAX)
+      }
+    } finally {
+      if (!pulled.isDone) pulled.iterator.return?.()
+    }
+  }
+  if (missing === count) return
+  // The last block was cut short, so these two end its slice and itself.
+  yield pulledBlock({ iterator: [].values(), isDone: false, input: undefined }, 1)
+  yield rowsBlock([])
 }
 
 /**

@@ -44,6 +44,8 @@ export interface Pulled {
   iterator: Iterator<unknown>
   /** Set by the loop, which also moves the `end` of its block to there. */
   isDone: boolean
+  /** Another iterator continues it, so a block that it cuts short ends within a slice. */
+  isContinued?: true
   /** The iterator's input, whose current element is named in errors. */
   input: Pick<RowIterator, 'current'> | undefined
 }
