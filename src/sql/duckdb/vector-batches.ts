@@ -23,7 +23,7 @@ export function batchesOf(reader: Reader, vectors: readonly Vector[], rows: numb
   for (let at = 0; at < rows.length; at++) {
     bytes += measure(rows[at]!)
     if (bytes < BATCH_BYTES && at < rows.length - 1) continue
-    batches.push(rows.slice(start, at + 1))
+    batches.push(at + 1 - start === rows.length ? rows : rows.slice(start, at + 1))
     start = at + 1
     bytes = 0
   }

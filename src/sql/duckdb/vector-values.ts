@@ -3,7 +3,9 @@ import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
 import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import { textDecoderOf } from '../../rdd/io/formats/stored-values.ts'
+import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import { objectBuilder } from '../../rows/codec/row-builder.ts'
+import { datesOfDays, datesOfMicroseconds, numbersOfInt64 } from './integer-vectors.ts'
 import { libraryVector, type Library } from './library.ts'
 
 /** Reads DuckDB's vectors in the layout of its C API. The library makes a native call for each long string. */
@@ -13,6 +15,8 @@ interface ColumnReader {
   api: typeof Bindings
   /** Converts the library's values to those of rows. */
   convert: (value: DuckDBValue) => unknown
+  /** Those that `convert` follows. */
+  options: RowOptions
   /** Slices strings from a common text. That is faster, but each keeps the whole text alive. */
   slicesText?: boolean
 }
@@ -49,7 +53,13 @@ export function vectorValues(reader: ColumnReader, vector: Vector, rows: number[
 }
 
 function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows: number[]): unknown[] {
-  const { duckdb, api, convert } = reader
+  const { duckdb, api, convert, options } = reader
+  const words = (each: number): Int32Array => {
+    const { buffer, byteOffset } = api.vector_get_data(handle, 4 * each * size)
+    return new Int32Array(buffer, byteOffset, each * size)
+  }
+  let items: ReturnType<typeof libraryVector> | undefined
+  const slowly = (row: number): unknown => convert((items ??= libraryVector(handle, size, type)).getItem(row))
   const entries = (): Uint32Array => {
     const { buffer, byteOffset } = api.vector_get_data(handle, size * ENTRY_BYTES)
     return new Uint32Array(buffer, byteOffset, 4 * size)
@@ -57,9 +67,8 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
   if (type.typeId === duckdb.DuckDBTypeId.SQLNULL) return rows.map(() => null)
   if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(reader, handle, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
-    const items = api.list_vector_get_child(handle)
     const count = api.list_vector_get_size(handle)
-    const child = { handle: items, type: type.valueType, size: count }
+    const child = { handle: api.list_vector_get_child(handle), type: type.valueType, size: count }
     return lists(entries(), rows, indices => vectorValues(reader, child, indices))
   }
   if (type.typeId === duckdb.DuckDBTypeId.STRUCT) {
@@ -69,14 +78,19 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
     return objectBuilder(type.entryNames, 'sql')(fields, rows.length)
   }
   if (type.typeId === duckdb.DuckDBTypeId.INTEGER) {
-    const { buffer, byteOffset } = api.vector_get_data(handle, 4 * size)
-    const numbers = new Int32Array(buffer, byteOffset, size)
+    const numbers = words(1)
     return rows.map(row => numbers[row])
   }
   if (type.typeId === duckdb.DuckDBTypeId.BIGINT) {
-    const { buffer, byteOffset } = api.vector_get_data(handle, 8 * size)
+    if (options.integers === 'number') return numbersOfInt64(words(2), rows, slowly)
+    const { buffer, byteOffset } = words(2)
     const bigints = new BigInt64Array(buffer, byteOffset, size)
-    return rows.map(row => convert(bigints[row]!))
+    return rows.map(row => bigints[row])
+  }
+  if (options.dates !== 'string') {
+    if (type.typeId === duckdb.DuckDBTypeId.DATE) return datesOfDays(words(1), rows, slowly)
+    if (type.typeId === duckdb.DuckDBTypeId.TIMESTAMP || type.typeId === duckdb.DuckDBTypeId.TIMESTAMP_TZ)
+      return datesOfMicroseconds(words(2), rows, options.dates === undefined, slowly)
   }
   if (type.typeId === duckdb.DuckDBTypeId.FLOAT || type.typeId === duckdb.DuckDBTypeId.DOUBLE) {
     const isSingle = type.typeId === duckdb.DuckDBTypeId.FLOAT
@@ -86,8 +100,7 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
       rows,
     )
   }
-  const items = libraryVector(handle, size, type)
-  return rows.map(row => convert(items.getItem(row)))
+  return rows.map(slowly)
 }
 
 /** A loop that also saw other values would box each number, which triples the size of an embedding. */

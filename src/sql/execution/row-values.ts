@@ -86,14 +86,20 @@ export async function* rowsOf(
   const names = indexes.map(at => columns[at]!.name)
   const api = loadBindings()
   const duckdb = database.library
-  const readers = names.map(name => ({ duckdb, api, convert: valueConverter(duckdb, name, options) }))
+  const readers = names.map(name => ({
+    duckdb,
+    api,
+    options,
+    convert: valueConverter(duckdb, name, options),
+  }))
   const build = objectBuilder(names, 'sql')
   let types: DuckDBType[] | undefined
+  let rows: number[] = []
   // Columns are read by position, and an outer SELECT costs a small query a millisecond.
   const hasCasts = items.some((item, at) => item !== identifier(columns[at]!.name))
   const query = hasCasts ? `SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}` : sql
   yield* database.chunks(query, function* (chunk) {
-    const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
+    if (rows.length !== chunk.rowCount) rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
     types ??= indexes.map(at => chunk.getColumnVector(at).type)
     const vectors = types.map((type, index) => ({
       handle: api.data_chunk_get_vector(chunk.chunk, indexes[index]!),

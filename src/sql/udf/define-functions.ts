@@ -55,15 +55,11 @@ function vectorFunction(
   const { fn, callsOnNull } = udf
   const api = loadBindings()
   const cannotGet = (what: string): string => `${label} gets ${what}: cast the argument to VARCHAR`
-  const convert = valueConverter(
-    duckdb,
-    label,
-    { ...(udf.integers && { integers: udf.integers }) },
-    (value, holder) => {
-      throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
-    },
-  )
-  const reader = { duckdb, api, convert, slicesText: true }
+  const options = { ...(udf.integers && { integers: udf.integers }) }
+  const convert = valueConverter(duckdb, label, options, (value, holder) => {
+    throw sqlFailed(cannotGet(`${String(value)}, which no ${holder} holds exactly`))
+  })
+  const reader = { duckdb, api, convert, options, slicesText: true }
   const returns = parseDeclaredType(label, udf.returns)
   const toJson = (value: unknown): string => jsonText(value, label.replace(/\(\)$/, ''))
   const { leaves, add } = writerOf(returns, {
