@@ -107,7 +107,7 @@ export class BatchReader {
   }
 
   /** Copies bytes, so that decoded values do not alias the batch. */
-  copy(sizeBytes: number): Buffer {
+  copy(sizeBytes: number): Buffer<ArrayBuffer> {
     const at = this.#take(sizeBytes, 1)
     return Buffer.from(this.#bytes.subarray(at, at + sizeBytes))
   }

@@ -254,7 +254,9 @@ class TaggedDecoder {
     if (name === undefined) throw malformed('bytes of an unknown type')
     const bytes = this.#reader.copy(this.#reader.itemCount())
     if (name === 'Buffer') return bytes
-    return makeView(name, new Uint8Array(bytes).buffer)
+    // A small Buffer shares the memory of a pool.
+    const { buffer } = bytes.buffer.byteLength === bytes.length ? bytes : new Uint8Array(bytes)
+    return makeView(name, buffer)
   }
 
   #begin(value: object): void {

@@ -12,7 +12,6 @@ export { getMaxDefinitionLevel, getMaxRepetitionLevel, getTreePath, isMapLike } 
 export { readVarInt, readZigZagBigInt } from 'hyparquet/src/thrift.js'
 export { decodeVariantColumn } from 'hyparquet/src/variant.js'
 export { writePageHeader } from 'hyparquet-writer/src/datapage.js'
-export { writeRleBitPackedHybrid } from 'hyparquet-writer/src/encoding.js'
 export { writeMetadata } from 'hyparquet-writer/src/metadata.js'
 export { writePlain } from 'hyparquet-writer/src/plain.js'
 export { serializeTCompactProtocol } from 'hyparquet-writer/src/thrift.js'

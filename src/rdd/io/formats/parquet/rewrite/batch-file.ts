@@ -11,8 +11,8 @@ import {
   serializeTCompactProtocol,
   writePageHeader,
   writePlain,
-  writeRleBitPackedHybrid,
 } from '../hyparquet-internals.ts'
+import { writeLevels } from '../writer/hybrid-runs.ts'
 
 /** The numbers of an encoding and a codec in parquet.thrift. */
 const PLAIN = 0
@@ -101,15 +101,6 @@ export class BatchFile implements Disposable {
     writeFileSync(this.#descriptor, bytes)
     this.sizeBytes += bytes.length
   }
-}
-
-/** Levels are preceded by their size. A column whose highest level is 0 stores none. */
-function writeLevels(page: ByteWriter, levels: Uint8Array, highest: number): void {
-  if (highest === 0) return
-  const at = page.index
-  page.appendUint32(0)
-  const sizeBytes = writeRleBitPackedHybrid(page, levels, 32 - Math.clz32(highest))
-  page.view.setUint32(at, sizeBytes, true)
 }
 
 function writeValues(page: ByteWriter, values: DecodedArray, { leaf }: Chunk): void {

@@ -1,11 +1,13 @@
 import { ByteWriter } from 'hyparquet-writer'
 import type { LeafColumn } from './leaf-column.ts'
 import { dictionaryOf, statisticsOf, valueOffsets } from './leaf-summary.ts'
-import { writePageHeader, writeRleBitPackedHybrid } from '../hyparquet-internals.ts'
+import { writePageHeader } from '../hyparquet-internals.ts'
+import { writeHybrid, writeLevels } from './hybrid-runs.ts'
 import type { ColumnMetaData, PageHeader } from './metadata.ts'
 
 /** Readers hold a page of each column in memory. One ends at the first row boundary after this size. */
 const PAGE_BYTES = 1 << 20
+const RETAINED_BYTES_MAX = 4 << 20
 
 export interface Compression {
   codec: ColumnMetaData['codec']
@@ -24,27 +26,34 @@ export interface EncodedChunk {
   bytes: Uint8Array
 }
 
-/** The library asks its buffer for its size before each byte, which takes most of the time of bit packing. */
-class PageWriter extends ByteWriter {
-  #capacity = 0
+/** All chunks pass through these, because buffers that grow anew for each would be allocated and copied several times. */
+let file = new ByteWriter()
+let page = new ByteWriter()
 
-  override ensure(size: number): void {
-    if (this.index + size <= this.#capacity) return
-    super.ensure(size)
-    this.#capacity = this.buffer.byteLength
+/** Encodes a leaf as one column chunk: a dictionary if that saves space, and data pages of version 1. */
+export function encodeChunk(leaf: LeafColumn, compression: Compression): EncodedChunk {
+  try {
+    const meta = writeChunk(leaf, compression)
+    return { bytes: file.getBytes().slice(), meta }
+  } finally {
+    file = emptied(file)
+    page = emptied(page)
   }
 }
 
-/** Encodes a leaf as one column chunk: a dictionary if that saves space, and data pages of version 1. */
-export function encodeChunk(leaf: LeafColumn, { codec, compress }: Compression): EncodedChunk {
+/** Returns the same writer, unless its buffer has grown too large to keep. */
+function emptied(writer: ByteWriter): ByteWriter {
+  writer.index = writer.offset = 0
+  return writer.buffer.byteLength > RETAINED_BYTES_MAX ? new ByteWriter() : writer
+}
+
+function writeChunk(leaf: LeafColumn, { codec, compress }: Compression): ColumnMetaData {
   const { element, path, definitionMax, repetitionMax } = leaf.place
   const offsets = valueOffsets(leaf)
   const dictionary = element.type === 'BOOLEAN' ? undefined : dictionaryOf(leaf, offsets, PAGE_BYTES)
   const encoding = dictionary === undefined ? 'PLAIN' : 'RLE_DICTIONARY'
   const valueBytes = (start: number, end: number): Uint8Array =>
     leaf.bytes.subarray(offsets[start], offsets[end])
-  const file = new ByteWriter()
-  const page = new PageWriter()
   let savedBytes = 0
   const endPage = (header: Omit<PageHeader, 'uncompressed_page_size' | 'compressed_page_size'>): void => {
     const stored = compress(page.getBytes())
@@ -64,12 +73,12 @@ export function encodeChunk(leaf: LeafColumn, { codec, compress }: Compression):
   }
   const dataStart = file.offset
   for (const { levels, values } of pagesOf(leaf, offsets)) {
-    if (repetitionMax > 0) writeLevels(page, leaf.repetitions.subarray(...levels), repetitionMax)
-    writeLevels(page, leaf.definitions.subarray(...levels), definitionMax)
+    writeLevels(page, leaf.repetitions.subarray(...levels), repetitionMax)
+    writeLevels(page, leaf.definitions.subarray(...levels), definitionMax, leaf.values === leaf.levels)
     if (dictionary !== undefined) {
       const width = bitWidth(dictionary.entries.length - 1)
       page.appendUint8(width)
-      writeRleBitPackedHybrid(page, dictionary.indexes.subarray(...values), width)
+      writeHybrid(page, dictionary.indexes.subarray(...values), width)
     } else
       page.appendBytes(element.type === 'BOOLEAN' ? bitsOf(valueBytes(...values)) : valueBytes(...values))
     endPage({
@@ -83,22 +92,19 @@ export function encodeChunk(leaf: LeafColumn, { codec, compress }: Compression):
     })
   }
   return {
-    bytes: file.getBytes(),
-    meta: {
-      type: element.type!,
-      encodings: [...new Set(['PLAIN', 'RLE', encoding] as const)],
-      path_in_schema: path,
-      codec,
-      num_values: BigInt(leaf.levels),
-      total_compressed_size: BigInt(file.offset),
-      total_uncompressed_size: BigInt(file.offset + savedBytes),
-      data_page_offset: BigInt(dataStart),
-      statistics: statisticsOf(leaf, offsets, dictionary?.entries),
-      // The size of the values without their lengths, which a dictionary would hide from a planner.
-      ...(element.type === 'BYTE_ARRAY' && {
-        size_statistics: { unencoded_byte_array_data_bytes: BigInt(leaf.length - 4 * leaf.values) },
-      }),
-    },
+    type: element.type!,
+    encodings: [...new Set(['PLAIN', 'RLE', encoding] as const)],
+    path_in_schema: path,
+    codec,
+    num_values: BigInt(leaf.levels),
+    total_compressed_size: BigInt(file.offset),
+    total_uncompressed_size: BigInt(file.offset + savedBytes),
+    data_page_offset: BigInt(dataStart),
+    statistics: statisticsOf(leaf, offsets, dictionary?.entries),
+    // The size of the values without their lengths, which a dictionary would hide from a planner.
+    ...(element.type === 'BYTE_ARRAY' && {
+      size_statistics: { unencoded_byte_array_data_bytes: BigInt(leaf.length - 4 * leaf.values) },
+    }),
   }
 }
 
@@ -125,14 +131,6 @@ function pagesOf(
     if (definitions[level] === place.definitionMax) value++
   }
   return [...pages, { levels: [first.level, levels], values: [first.value, values] }]
-}
-
-/** Levels are preceded by their size. */
-function writeLevels(page: ByteWriter, levels: Uint32Array, max: number): void {
-  const at = page.index
-  page.appendUint32(0)
-  const sizeBytes = writeRleBitPackedHybrid(page, levels, bitWidth(max))
-  page.view.setUint32(at, sizeBytes, true)
 }
 
 function bitWidth(max: number): number {

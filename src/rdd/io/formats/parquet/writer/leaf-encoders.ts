@@ -136,6 +136,11 @@ function integers(bits: number): LeafEncoder {
 
 function microseconds({ acceptsOffset }: { acceptsOffset: boolean }): LeafEncoder {
   return (leaf, value) => {
+    const wholeMicros = value instanceof Date && remainderOf(value) === 0 ? 1_000 * value.getTime() : NaN
+    if (Math.abs(wholeMicros) < 2 ** 52) {
+      leaf.addInt64(wholeMicros)
+      return true
+    }
     if (isTemporalTime(value)) {
       const fits = acceptsOffset || !('offsetNanoseconds' in value) || value.offsetNanoseconds === 0
       if (fits) leaf.addInt64(microsecondsOf(value))

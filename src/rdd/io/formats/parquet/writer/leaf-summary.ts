@@ -1,5 +1,6 @@
 import type { LeafColumn } from './leaf-column.ts'
 import type { ColumnMetaData, SchemaElement } from './metadata.ts'
+import { ScratchArray } from './scratch-array.ts'
 
 /** The dictionary and the statistics of a leaf. Both are computed from its bytes, so that 0 and −0 stay apart. */
 
@@ -16,6 +17,14 @@ const WHOLE_BOUND_BYTES = 1024
 /** A dictionary is given up early if nearly all of the first values are distinct. */
 const TRIAL = { entries: 4_096, newShare: 0.95 } as const
 
+const SCRATCH = {
+  offsets: new ScratchArray(),
+  entries: new ScratchArray(),
+  indexes: new ScratchArray(),
+  slots: new ScratchArray(),
+} as const
+
+/** It is valid until the next one is made. */
 export interface Dictionary {
   /** For each entry, the number of the first value that equals it. */
   entries: Uint32Array
@@ -23,9 +32,10 @@ export interface Dictionary {
   indexes: Uint32Array
 }
 
-/** Value i is bytes [offsets[i], offsets[i + 1]). */
+/** Value i is bytes [offsets[i], offsets[i + 1]). The result is valid until the next call. */
 export function valueOffsets({ place, view, values, length }: LeafColumn): Uint32Array {
-  const offsets = new Uint32Array(values + 1)
+  const offsets = SCRATCH.offsets.take(values + 1)
+  offsets[0] = 0
   const width = place.element.type === 'BYTE_ARRAY' ? 0 : length / values
   for (let i = 0, at = 0; i < values; i++) offsets[i + 1] = at += width || 4 + view.getUint32(at, true)
   return offsets
@@ -37,12 +47,12 @@ export function dictionaryOf(
   offsets: Uint32Array,
   bytesMax: number,
 ): Dictionary | undefined {
-  const entries = new Uint32Array(Math.min(values >> 1, bytesMax >> 2))
+  const entries = SCRATCH.entries.take(Math.min(values >> 1, bytesMax >> 2))
   if (entries.length === 0) return undefined
-  const indexes = new Uint32Array(values)
+  const indexes = SCRATCH.indexes.take(values)
   // Open addressing. A slot has its entry plus 1, and at least half are free.
   const shift = Math.clz32(2 * entries.length)
-  const slots = new Uint32Array(2 ** (32 - shift))
+  const slots = SCRATCH.slots.take(2 ** (32 - shift)).fill(0)
   let count = 0
   let sizeBytes = 0
   for (let value = 0; value < values; value++) {
@@ -86,6 +96,7 @@ export function statisticsOf(leaf: LeafColumn, offsets: Uint32Array, distinct?: 
   const nulls = { null_count: BigInt(leaf.levels - leaf.values) }
   if (leaf.values === 0 || element.converted_type === 'JSON') return nulls
   if (element.type === 'DOUBLE') return { ...nulls, ...doubleBounds(leaf) }
+  if (element.type === 'INT64') return { ...nulls, ...int64Bounds(leaf) }
   const count = distinct?.length ?? leaf.values
   const read = numberReader(element, leaf.view)
   if (read === undefined) return { ...nulls, ...byteBounds(leaf, offsets, count, distinct) }
@@ -114,6 +125,21 @@ function doubleBounds({ view, length }: LeafColumn): Statistics {
   return numberBounds(min, max)
 }
 
+/** Compares the halves of each value, because a bigint would be allocated. */
+function int64Bounds({ view, length }: LeafColumn): Statistics {
+  const isBefore = (left: number, right: number): boolean => {
+    const higher = view.getInt32(right + 4, true) - view.getInt32(left + 4, true)
+    return higher === 0 ? view.getUint32(left, true) < view.getUint32(right, true) : higher > 0
+  }
+  let min = 0
+  let max = 0
+  for (let at = 8; at < length; at += 8) {
+    if (isBefore(at, min)) min = at
+    else if (isBefore(max, at)) max = at
+  }
+  return numberBounds(view.getBigInt64(min, true), view.getBigInt64(max, true))
+}
+
 /** The standard requires these signs of zero. */
 function numberBounds(min: number | bigint, max: number | bigint): Statistics {
   return { min_value: min === 0 ? -0 : min, max_value: max === 0 ? 0 : max }
@@ -127,14 +153,13 @@ function numberReader(
   const isDecimal = converted === 'DECIMAL'
   if (type === 'BOOLEAN') return at => view.getUint8(at)
   if (type === 'FLOAT') return at => view.getFloat32(at, true)
-  if (type === 'INT64') return at => view.getBigInt64(at, true)
   if (type === 'INT32')
     return isDecimal ? at => BigInt(view.getInt32(at, true)) : at => view.getInt32(at, true)
   return isDecimal ? at => (view.getBigInt64(at) << 64n) | view.getBigUint64(at + 8) : undefined
 }
 
 function byteBounds(
-  { place, bytes }: LeafColumn,
+  { place, bytes, view }: LeafColumn,
   offsets: Uint32Array,
   count: number,
   distinct: Uint32Array | undefined,
@@ -148,12 +173,29 @@ function byteBounds(
     for (; a < leftEnd && b < rightEnd; a++, b++) if (bytes[a] !== bytes[b]) return bytes[a]! < bytes[b]!
     return b < rightEnd
   }
+  // The first 30 bits of a value decide most comparisons, and are a small integer for V8.
+  const headOf = (value: number): number => {
+    const start = offsets[value]! + prefixBytes
+    const length = offsets[value + 1]! - start
+    if (length >= 4) return view.getUint32(start) >>> 2
+    let head = 0
+    for (let at = 0; at < length; at++) head |= bytes[start + at]! << (22 - 8 * at)
+    return head
+  }
   let min = 0
   let max = 0
+  let minHead = headOf(0)
+  let maxHead = minHead
   for (let i = 1; i < count; i++) {
     const value = distinct?.[i] ?? i
-    if (isBefore(value, min)) min = value
-    else if (isBefore(max, value)) max = value
+    const head = headOf(value)
+    if (head <= minHead && isBefore(value, min)) {
+      min = value
+      minHead = head
+    } else if (head >= maxHead && isBefore(max, value)) {
+      max = value
+      maxHead = head
+    }
   }
   const valueAt = (value: number): Uint8Array =>
     bytes.subarray(offsets[value]! + prefixBytes, offsets[value + 1])
