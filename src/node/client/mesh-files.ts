@@ -31,7 +31,7 @@ import { localVersions } from '../files/local-versions.ts'
 import { isInternalPath, refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { VersionGate } from '../jobs/version-gate.ts'
-import { CSV_INFERENCE } from '../log/gates.ts'
+import { CSV_INFERENCE, UNREPLICATED_ROWS } from '../log/gates.ts'
 import { mergeOutput } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
@@ -56,6 +56,7 @@ export class MeshFiles implements FileResolver {
     isLocalPath(path) ? localVersions : meshVersions(this.#files)
   readonly hold: FileResolver['hold'] = (...given) => this.#holds.hold(...given)
   readonly infersCsv = (options: AbortOptions) => this.#gate.isOpen(CSV_INFERENCE, options)
+  readonly pinsRows = (options: AbortOptions) => this.#gate.isOpen(UNREPLICATED_ROWS, options)
   readonly #gate: VersionGate
   readonly #files: FileClient
   readonly #access: MeshAccess

@@ -135,6 +135,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       workers,
       queryFiles,
       hasShortPath: true,
+      pinsRows: files.pinsRows,
       onWarning,
       runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),

@@ -6,6 +6,7 @@ import { builtin, type Lineage, type LineageStep, type Probe } from '../lineage/
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
 import { packed, type Inferring } from '../lineage/saved-lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
+import type { Summaries } from './cache-all.ts'
 import { derived, type Dataset } from './dataset.ts'
 import { TemporaryCache } from './temporary-cache.ts'
 
@@ -16,6 +17,9 @@ const SAMPLE_ROWS = 1_000
 
 /** The options of the action that needs the columns. */
 type JobOptions = Probe['options']
+
+/** Computes a dataset once, and returns the lineage of a copy that outlives the action. */
+export type Pin = <Summary>(dataset: Dataset, summaries?: Summaries<Summary>) => Promise<Lineage>
 
 /** Rows whose columns are known. */
 export interface InferredRows extends Disposable {
@@ -29,12 +33,13 @@ export interface InferredRows extends Disposable {
 /**
  * Finds the columns of an RDD's rows before a save or a query needs them. If the RDD has user functions, it runs them
  * once and caches the rows for the job that follows. Otherwise sampling and reading again is cheaper.
+ * @param options.pin Takes the place of that cache.
  */
 export async function inferColumns(
   dataset: Dataset,
   name: string,
   inferring: Inferring,
-  options: JobOptions,
+  { pin, ...options }: JobOptions & { pin?: Pin | undefined },
   partitionBy: readonly string[] = [],
 ): Promise<InferredRows> {
   if (!runsUserCode(dataset.lineage)) {
@@ -45,16 +50,18 @@ export async function inferColumns(
   const cached = async (lineage: Lineage, unpack: LineageStep): Promise<InferredRows> => {
     using stack = new DisposableStack()
     const summary = new SchemaInferrer()
-    const picking = { op: 'flatMap', fn: builtin('packedSummary') } as const
-    const merge = (schema: RowSchema): void => summary.merge(schema)
-    const cache = stack.use(
-      await cacheWithSummaries(derived(dataset, lineage), name, picking, merge, options),
-    )
+    const picker = 'packedSummary'
+    const picking = { op: 'flatMap', fn: builtin(picker) } as const
+    const take = (schema: RowSchema): void => summary.merge(schema)
+    const rows = derived(dataset, lineage)
+    const copy =
+      (await pin?.(rows, { picker, take })) ??
+      stack.use(await cacheWithSummaries(rows, name, picking, take, options)).dataset.lineage
     warnOfAbsent(dataset, name, inferring, summary.schema())
     const held = stack.move()
     return {
       seen: summary.schema(),
-      dataset: derived(dataset, steps(cache.dataset.lineage, name, [unpack])),
+      dataset: derived(dataset, steps(copy, name, [unpack])),
       isCached: true,
       [Symbol.dispose]: () => held.dispose(),
     }

@@ -1,14 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { steps } from '../lineage/builders.ts'
 import { builtin } from '../lineage/lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
+import { isRegistered } from './cache-all.ts'
 import { derived, type Dataset } from './dataset.ts'
+import type { JobGroups } from './job-groups.ts'
 import { sketch } from './run.ts'
 import { persist, unpersist } from './persistence.ts'
-
-/** Backoff between polls of the leader. A partition that is still unknown after them was lost, or did not fit. */
-const PAUSES_MS = [5, 20, 75, 200, 700]
 
 /** Tasks of a job that failed or was cancelled go on caching partitions until their executor hears of its end. */
 const RELEASE_AGAIN_MS = 2_000
@@ -32,24 +31,20 @@ export class TemporaryCache implements Disposable {
     persist(this.dataset, 'DISK_ONLY')
   }
 
-  /**
-   * Call it after the job that fills the cache. Results can reach the requester before the leader learns where their
-   * partitions are, and a task that it then placed elsewhere would compute its partition again.
-   */
+  /** Call it after the job that fills the cache. */
   async registered({ signal }: AbortOptions): Promise<void> {
     const { fingerprint, partitions } = (await sketch(this.dataset, { signal })).nodes.at(-1)!
-    for (const pauseMs of PAUSES_MS) {
-      const [report] = await this.dataset.environment.runner.cacheReports([fingerprint], { signal })
-      if ((report?.partitions ?? 0) >= partitions) return
-      await sleep(pauseMs, { signal })
-    }
+    await isRegistered(this.dataset.environment.runner, { fingerprint, partitions }, { signal })
   }
 
   [Symbol.dispose](): void {
     const { lineage, environment } = this.dataset
     const fingerprints = [...lineage.marks.cachedAs]
     unpersist(this.dataset)
-    if (fingerprints.length > 0)
-      setTimeout(() => environment.runner.forget(fingerprints), RELEASE_AGAIN_MS).unref()
+    if (fingerprints.length > 0) releaseAgain(environment.runner, fingerprints)
   }
+}
+
+export function releaseAgain(runner: JobGroups, fingerprints: string[]): void {
+  setTimeout(() => runner.forget(fingerprints), RELEASE_AGAIN_MS).unref()
 }

@@ -1,5 +1,5 @@
 import { parentIds } from './plan-graph.ts'
-import type { Action, FunctionRef, Plan, PlanNode } from './plan.ts'
+import type { Action, Plan, PlanNode } from './plan.ts'
 import type { Stage } from './task.ts'
 
 /** The builtins of operators and actions that exist for their side effects, such as calls to a service. */
@@ -41,6 +41,7 @@ function hasSideEffects(node: PlanNode): boolean {
   return node.op === 'steps' && node.steps.some(step => step.op !== 'sort' && isSideEffect(step.fn))
 }
 
-function isSideEffect(fn: FunctionRef): boolean {
-  return fn.kind === 'builtin' && SIDE_EFFECTS.has(fn.name)
+/** Whether a function of a plan or a lineage is one of these builtins. */
+export function isSideEffect(fn: { kind: string; name?: string }): boolean {
+  return fn.kind === 'builtin' && SIDE_EFFECTS.has(fn.name ?? '')
 }

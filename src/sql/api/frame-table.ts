@@ -59,6 +59,6 @@ export function frameTable<Row extends object = Record<string, unknown>>(
     context.environment,
     () => ({ text, frameSteps: callsOf(step), frameLines: frameLinesOf(step) }),
     newQuery,
-    () => checkAgain?.(),
+    { onReuse: () => checkAgain?.() },
   )
 }

@@ -1,4 +1,6 @@
 import { Lazy } from '../../rdd/dataset/lazy.ts'
+import { isLossOfCopy, isRepeatable } from '../../rdd/dataset/pinned-copy.ts'
+import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { NamedResult } from './named-result.ts'
@@ -27,11 +29,21 @@ interface Encoded {
   source: ComputedSource | undefined
   /** The JSON columns that the user has yet to be warned of. */
   unreported: string[]
+  /** The rows have no replicas until `source` is stored. */
+  isPinned: boolean
 }
 
-/** An RDD of objects that queries read by name. It is computed once. */
+interface EncodedRows {
+  /** @param mayPin The action starts over if a pinned copy is lost. */
+  get(options: Options, mayPin: boolean): Promise<Encoded>
+}
+
+/**
+ * An RDD of objects that queries read by name. It is computed once. Its first action may read a pinned copy of the rows,
+ * which gets replicas only when another action needs them.
+ */
 export class NamedDataset extends NamedResult {
-  readonly #encoded: Lazy<Encoded, Options>
+  readonly #encoded: EncodedRows
 
   /** @param isShared Several queries may read it, so all its columns are stored. */
   constructor(
@@ -45,7 +57,10 @@ export class NamedDataset extends NamedResult {
     const { environment } = insideOf(content.rows)
     const encoded = lazilyEncoded(naming, content, isShared, pending)
     const get = async (options: Options): Promise<ComputedSource> => {
-      const { source, unreported } = await encoded.get(options)
+      const { source, unreported } = await encoded.get(
+        options,
+        options.restartable?.tables.has(this) === true,
+      )
       if (source === undefined) throw noColumns(naming)
       warnOfJson(naming, { environment }, unreported.splice(0))
       return source
@@ -55,7 +70,7 @@ export class NamedDataset extends NamedResult {
   }
 
   async shape(options: Options): Promise<DatasetShape> {
-    return (await this.#encoded.get(options)).shape
+    return (await this.#encoded.get(options, false)).shape
   }
 }
 
@@ -65,17 +80,51 @@ function lazilyEncoded(
   content: TypedRows,
   isShared: boolean,
   pending: PendingDatasets,
-): Lazy<Encoded, Options> {
-  const beforeComputing = pending.add(insideOf(content.rows).lineage)
-  return new Lazy(options => {
+): EncodedRows {
+  const dataset = insideOf(content.rows)
+  const beforeComputing = pending.add(dataset.lineage)
+  const compute = async ({ mayPin, ...options }: Options & { mayPin: boolean }): Promise<Encoded> => {
     beforeComputing(options.labels)
-    return encode(
+    const { signal, restartable } = options
+    const pins =
+      mayPin &&
+      runsUserCode(dataset.lineage) &&
+      (await dataset.environment.pinsRows({ signal })) &&
+      (await isRepeatable(dataset, options))
+    if (pins && restartable) restartable.hasPinned = true
+    return await encode(
       naming,
-      insideOf(content.rows),
+      dataset,
       content,
       isShared ? { ...options, mayUse: undefined } : options,
+      pins,
     )
+  }
+  const first = new Lazy(compute)
+  const replicated = new Lazy(async (options: Options) => {
+    const encoded = await first.get({ ...options, mayPin: false })
+    try {
+      if (encoded.isPinned) await encoded.source?.store({ runsJobs: true, options })
+      return encoded
+    } catch (error) {
+      if (!isLossOfCopy(error)) throw error
+      return await compute({ ...options, mayPin: false })
+    }
   })
+  return eitherOf(first, replicated)
+}
+
+/** Its scope has only these two, which release the RDD once the rows have replicas. */
+function eitherOf(
+  first: Lazy<Encoded, Options & { mayPin: boolean }>,
+  replicated: Lazy<Encoded, Options>,
+): EncodedRows {
+  return {
+    async get(options, mayPin) {
+      const encoded = mayPin ? await first.get({ ...options, mayPin }) : undefined
+      return encoded?.isPinned === true ? encoded : await replicated.get(options)
+    },
+  }
 }
 
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
@@ -84,14 +133,15 @@ async function encode(
   dataset: Dataset,
   schema: SchemaOptions,
   options: Options,
+  pins = false,
 ): Promise<Encoded> {
-  using rows = await typedRows(naming, dataset, schema, options)
+  using rows = await typedRows(naming, dataset, schema, options, pins)
   const { asJson, onlyNull, isInferred } = rows
   const hasColumns = Object.keys(rows.types).length > 0
   const isUnknown = (rows.isPartial || !hasColumns) && (await hasNoRows(rows, options))
-  const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options)
+  const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options, pins)
   // The stored result takes over from the cache, whether or not a query goes on to run.
-  if (rows.isCached) await source?.relation({ runsJobs: true, options })
+  if (rows.isCached && !pins) await source?.relation({ runsJobs: true, options })
   const implicit = isInferred ? implicitColumns(dataset.lineage) : []
   const given = ((await source?.columns()) ?? []).map(column => ({
     name: column.name,
@@ -109,6 +159,7 @@ async function encode(
       ...(isCsvReader && textReader(naming, dataset, schema)),
     },
     unreported: [...rows.mixed],
+    isPinned: pins,
   }
 }
 

@@ -56,6 +56,8 @@ declare module '../../rdd/dataset/context.ts' {
     readonly queryFiles: QueryFiles
     /** @internal */
     readonly hasShortPath: boolean
+    /** @internal */
+    readonly pinsRows: (options: AbortOptions) => Promise<boolean>
   }
 }
 
@@ -75,6 +77,8 @@ export interface SqlContextOptions extends DatasetOptions {
   queryFiles?: QueryFiles
   /** The default of `tuning.shortPath`. Without peers there is no job worth saving. @internal */
   hasShortPath?: boolean
+  /** Whether a query may read an RDD's rows without replicas. Without peers there are none to save. @internal */
+  pinsRows?: (options: AbortOptions) => Promise<boolean>
 }
 
 /** A batch of `tableChanges`. */
@@ -107,6 +111,7 @@ export class SqlContext extends DatasetContext {
         queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
       queryFiles: options.queryFiles ?? new QueryFiles(),
       hasShortPath: options.hasShortPath ?? false,
+      pinsRows: options.pinsRows ?? (async () => false),
       connection: {
         user: { isReader: false },
         fixedVersions: undefined,

@@ -6,6 +6,9 @@ import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
 import type { ActionContext } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import type { Summaries } from '../../rdd/dataset/cache-all.ts'
+import type { Dataset } from '../../rdd/dataset/dataset.ts'
+import { pinnedCopy } from '../../rdd/dataset/pinned-copy.ts'
 import { writeParts } from '../../rdd/dataset/saving.ts'
 import { STORED_RESULT } from '../../rdd/dataset/stored-parts.ts'
 import type { ConnectionState } from '../sources/connection-state.ts'
@@ -19,12 +22,16 @@ const COLLECT_AFTER_MS = 1_000
 /** The pause after a forced collection, as a multiple of its duration. */
 const COLLECT_PAUSE_FACTOR = 50
 
-const unreachable = new FinalizationRegistry<{ storedIn: WeakRef<DatasetEnvironment>; path: string }>(
-  ({ storedIn, path }) => {
+/** A file or directory of the session, or a pinned copy. */
+type Held = { path: string } | { fingerprint: string }
+
+const unreachable = new FinalizationRegistry<{ storedIn: WeakRef<DatasetEnvironment>; held: Held }>(
+  ({ storedIn, held }) => {
     storedCount--
     const environment = storedIn.deref()
-    environment?.files.discard(path)
-    environment?.connection.tablesOfResults.delete(path)
+    if ('path' in held) environment?.files.discard(held.path)
+    else environment?.runner.forget([held.fingerprint])
+    environment?.connection.tablesOfResults.delete('path' in held ? held.path : held.fingerprint)
   },
 )
 let storedCount = 0
@@ -68,10 +75,27 @@ export async function storeResult(
 
 /** Removes a file or directory of the session once its owner is unreachable. */
 export function discardWith(environment: DatasetEnvironment, owner: object, path: string): void {
+  releaseWith(environment, owner, { path })
+}
+
+/** Computes a dataset into a pinned copy, which stays until the returned lineage is unreachable. */
+export async function pinResult<Summary>(
+  dataset: Dataset,
+  options: ActionContext['options'],
+  summaries?: Summaries<Summary>,
+): Promise<Lineage> {
+  const { copy, plan } = await pinnedCopy(dataset, 'sql', options, summaries)
+  const { connection } = dataset.environment
+  connection.tablesOfResults.set(copy.fingerprint, tablesReadBy(connection, plan.nodes))
+  releaseWith(dataset.environment, copy.marks, { fingerprint: copy.fingerprint })
+  return copy
+}
+
+function releaseWith(environment: DatasetEnvironment, owner: object, held: Held): void {
   // A loop that stores many results fills the peers' disks, but allocates too little here to trigger a collection.
   freeUnreachableResults()
   storedCount++
-  unreachable.register(owner, { storedIn: new WeakRef(environment), path })
+  unreachable.register(owner, { storedIn: new WeakRef(environment), held })
 }
 
 /** The distinct Delta table versions that a plan reads, directly or through stored results. */
@@ -81,6 +105,7 @@ export function tablesReadBy(
 ): TableVersion[] {
   const tables = nodes.flatMap(node => {
     if (node.op === 'files') return node.table ?? tablesOfResults.get(node.path) ?? []
+    if (node.op === 'kept') return tablesOfResults.get(node.fingerprint) ?? []
     if (node.op !== 'fragment') return []
     return node.fragment.inputs.flatMap(({ source }) =>
       source.kind === 'files' ? (source.scan.table ?? []) : [],

@@ -142,6 +142,7 @@ export class TableRegistry {
     }
     for (const [name, source] of Object.entries(internal)) names.set(name, source)
     const { context } = this
+    const datasets = isOneQuery ? [...sources.values()].filter(source => source instanceof NamedDataset) : []
     return {
       options: copyOf(given),
       has: name => names.has(folded(name)),
@@ -150,11 +151,16 @@ export class TableRegistry {
         return source instanceof NamedDataset ? source : undefined
       },
       query: (sql, own, { statement = sql, ...binding } = {}) =>
-        new Table(this.#environment, statement, async () => {
-          const functions = ofScript ?? new QueryFunctions(called, this.#environment)
-          const { SqlQuery } = await import('./query-engine.ts')
-          return new SqlQuery(sql, own, names, { ...context, ...binding, functions })
-        }),
+        new Table(
+          this.#environment,
+          statement,
+          async () => {
+            const functions = ofScript ?? new QueryFunctions(called, this.#environment)
+            const { SqlQuery } = await import('./query-engine.ts')
+            return new SqlQuery(sql, own, names, { ...context, ...binding, functions })
+          },
+          { datasets },
+        ),
     }
   }
 

@@ -1,4 +1,5 @@
-import type { StoredColumnsOf } from '../../rdd/io/formats/schema/temporal-columns.ts'
+import { isLossOfCopy } from '../../rdd/dataset/pinned-copy.ts'
+import type { Restartable } from '../planner/steps/step-runner.ts'
 import { firstFileTypes } from '../../rdd/dataset/row-types.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { checkArgumentCounts } from '../../rdd/argument-counts.ts'
@@ -85,9 +86,16 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   #generation = 0
   /** Called when an action reuses the query of an earlier one, unless the rows must stay the same. */
   readonly #onReuse: (() => void) | undefined
+  /** The RDDs that only this query reads, until an action has offered them to do without replicas. */
+  readonly #datasets: object[]
 
   /** @internal */
-  constructor(environment: DatasetEnvironment, given: QueryText, newQuery: NewQuery, onReuse?: () => void) {
+  constructor(
+    environment: DatasetEnvironment,
+    given: QueryText,
+    newQuery: NewQuery,
+    { onReuse, datasets = [] }: { onReuse?: () => void; datasets?: readonly object[] } = {},
+  ) {
     const text: QueryText =
       typeof given === 'string'
         ? () => ({ text: given, isStandalone: this.#query.value?.isStandalone === true })
@@ -104,6 +112,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     )
     this.#text = text
     this.#onReuse = onReuse
+    this.#datasets = [...datasets]
     this.#newQuery = newQuery
     this.#query = new Lazy(newQuery)
   }
@@ -186,15 +195,29 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /**
+   * Returns all rows. An action; the plan decides whether it shuffles.
+   * @example
+   * await mesh.sql('select 7 as n').collect() // → [ { n: 7 } ]
+   */
+  override async collect(options?: ActionOptions): Promise<Row[]> {
+    if (this.#isHeld || this.#datasets.length === 0) return await super.collect(options)
+    return await this.#restarting(restartable =>
+      this.#derive<Row>((query, action) => query.rows(action), { restartable }).collect(options),
+    )
+  }
+
+  /**
    * Returns the first `num` rows. An action that pushes a LIMIT into the plan, which decides whether it shuffles.
    * @example
    * await mesh.sql('from unnest([3, 1, 2]) t(n) order by n').take(2) // → [ { n: 1 }, { n: 2 } ]
    */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
     if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
-    return await this.#derive<Row>((query, action) => query.rows(action, num), { isPreview: true }).take(
-      num,
-      options,
+    return await this.#restarting(restartable =>
+      this.#derive<Row>((query, action) => query.rows(action, num), { isPreview: true, restartable }).take(
+        num,
+        options,
+      ),
     )
   }
 
@@ -218,10 +241,12 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async count(options?: ActionOptions): Promise<number> {
     // count() is the usual way to fill a cache, so it has to compute the rows.
     if (this.#isCached) return await super.count(options)
-    const counts = await this.#derive<{ rows: number }>((query, action) => query.counts(action)).collect({
-      name: 'count',
-      ...options,
-    })
+    const counts = await this.#restarting(restartable =>
+      this.#derive<{ rows: number }>((query, action) => query.counts(action), { restartable }).collect({
+        name: 'count',
+        ...options,
+      }),
+    )
     return counts.reduce((sum, { rows }) => sum + rows, 0)
   }
 
@@ -470,10 +495,24 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await save(insideOf(files), path, tableSink(sink, options), options)
   }
 
+  /** Runs an action that returns all its rows at once. If it loses rows that had no replicas, it starts over with replicas. */
+  async #restarting<T>(run: (restartable?: Restartable) => Promise<T>): Promise<T> {
+    const restartable = { tables: new Set(this.#datasets.splice(0)), hasPinned: false }
+    try {
+      return await run(this.#isHeld || restartable.tables.size === 0 ? undefined : restartable)
+    } catch (error) {
+      if (!restartable.hasPinned || !isLossOfCopy(error)) throw error
+      return await run()
+    }
+  }
+
   /** Derives another RDD from the same query. */
   #derive<T>(
     make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>,
-    { isPreview = false, storedColumns }: { isPreview?: boolean; storedColumns?: StoredColumnsOf } = {},
+    {
+      isPreview = false,
+      ...added
+    }: { isPreview?: boolean } & Pick<ActionContext['options'], 'storedColumns' | 'restartable'> = {},
   ): RDD<T> {
     return new RDD(
       insideOf(this).environment,
@@ -482,7 +521,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
         'sql',
         async probe => {
           if (isPreview && probe.options.labels) probe.options.labels.isPreview = true
-          const action = storedColumns ? { ...probe, options: { ...probe.options, storedColumns } } : probe
+          const action =
+            (added.storedColumns ?? added.restartable)
+              ? { ...probe, options: { ...probe.options, ...added } }
+              : probe
           return await make(await this.#preparedQuery(action), { ...action, isForCaller: true })
         },
         this.#text,

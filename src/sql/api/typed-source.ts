@@ -11,16 +11,22 @@ import {
   typeNamed,
   withStoredText,
 } from '../../rdd/io/formats/schema/temporal-columns.ts'
-import { steps } from '../../rdd/lineage/builders.ts'
+import { Lazy } from '../../rdd/dataset/lazy.ts'
+import { deferred, steps } from '../../rdd/lineage/builders.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
-import { builtin } from '../../rdd/lineage/lineage.ts'
+import { builtin, type Lineage } from '../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { withRowTypes } from '../../rdd/dataset/row-types.ts'
-import { inferColumns, warnOfAbsent, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
+import {
+  inferColumns,
+  warnOfAbsent,
+  type InferredRows,
+  type Pin,
+} from '../../rdd/dataset/inferred-columns.ts'
 import { TUNING } from '../planner/steps/tuning.ts'
-import { storeResult } from './stored-results.ts'
+import { pinResult, storeResult } from './stored-results.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
 
 /** Datasets of objects on their way into a query or a table. */
@@ -55,12 +61,13 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   markedTexts?: RowSchema['markedTexts']
 }
 
-/** Finds the types that are not declared, which may run jobs. */
+/** Finds the types that are not declared, which may run jobs. @param pins Rows that it computes get a pinned copy. */
 export async function typedRows(
   { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
   { destination, storedColumns, storesAsIs = () => operator !== 'sql', ...options }: ActionContext['options'],
+  pins = false,
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
   const { dataset, inference: asked } = await withRowTypes(given, operator, {
@@ -85,8 +92,15 @@ export async function typedRows(
       isCached: sound !== undefined,
       [Symbol.dispose]: () => sound?.[Symbol.dispose](),
     }
-  const inferring = { format: 'parquet', inference } as const
-  const { seen: found, ...rows } = sound ?? (await inferColumns(dataset, operator, inferring, options))
+  // Compression pays only for rows that are sent to replicas.
+  const inferring = {
+    format: 'parquet',
+    inference,
+    ...(pins && { encoding: { codec: 'UNCOMPRESSED' } as const }),
+  } as const
+  const pin: Pin | undefined = pins ? (rows, summaries) => pinResult(rows, options, summaries) : undefined
+  const { seen: found, ...rows } =
+    sound ?? (await inferColumns(dataset, operator, inferring, { ...options, pin }))
   using stack = new DisposableStack()
   stack.use(rows)
   const inferred = found.columns.filter(
@@ -149,10 +163,21 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
   )
 }
 
-/** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */
+/**
+ * Wraps typed rows as a table. The tasks that compute them encode them as Parquet.
+ * @param pins Rows that may change get a pinned copy, instead of replicas.
+ */
 export async function typedSource(
   { operator, subject }: Naming,
-  { dataset, types, isInferred, count = 0, columnBytes = new Map(), hasMicroseconds = true }: TypedRows,
+  {
+    dataset,
+    types,
+    isInferred,
+    isCached,
+    count = 0,
+    columnBytes = new Map(),
+    hasMicroseconds = true,
+  }: TypedRows,
   {
     mayUse = () => true,
     destination: _destination,
@@ -160,6 +185,7 @@ export async function typedSource(
     storesAsIs: _asIs,
     ...options
   }: ActionContext['options'],
+  pins = false,
 ): Promise<DatasetSource> {
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })
@@ -180,10 +206,26 @@ export async function typedSource(
   // User functions and upstream queries may be nondeterministic.
   const mayChange = runsUserCode(dataset.lineage) || nodes.some(({ op }) => op === 'fragment')
   const { datasetSource } = await import('./query-engine.ts')
+  const files = steps(dataset.lineage, 'sql', [{ op: 'stream', fn }])
+  const isEncoded = pins && isCached && columnBytes.size > 0
   return datasetSource(
-    steps(dataset.lineage, 'sql', [{ op: 'stream', fn }]),
+    pins && mayChange ? pinnedWhenRead({ lineage: files, environment }) : files,
     types,
     nodes.at(-1)!.partitions,
-    { environment, store: storeResult.bind(undefined, environment), mayChange, count, omitted },
+    {
+      environment,
+      store: storeResult.bind(undefined, environment),
+      mayChange: mayChange && !pins,
+      count,
+      omitted,
+      encodedBytes: isEncoded ? columnBytes.values().reduce((sum, bytes) => sum + bytes, 0) : undefined,
+    },
+  )
+}
+
+function pinnedWhenRead(dataset: Dataset): Lineage {
+  const copy = new Lazy((options: ActionContext['options']) => pinResult(dataset, options))
+  return deferred([], 'sql', async ({ runsJobs, options }) =>
+    runsJobs ? await copy.get(options) : dataset.lineage,
   )
 }

@@ -28,6 +28,8 @@ interface DatasetSpec {
   count: number | undefined
   /** The size of each column that is not stored, because its only query does not read it. */
   omitted: ReadonlyMap<string, number>
+  /** The size of all columns, if a pinned copy has them as row groups, which tasks can read without encoding them. */
+  encodedBytes: number | undefined
 }
 
 /** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
@@ -73,7 +75,7 @@ export class DatasetSource implements ComputedSource {
 
   async relation(action: ActionContext): Promise<ComputedResult> {
     if (this.#context.mayChange && action.runsJobs) await this.store(action)
-    return this.#stored ?? (await this.#exchanged(action))
+    return this.#stored ?? this.#asPinned() ?? (await this.#exchanged(action))
   }
 
   async store(action: ActionContext): Promise<void> {
@@ -84,11 +86,22 @@ export class DatasetSource implements ComputedSource {
       action,
     )
     const { omitted } = this.#context
-    const columns = result.relation.columns.filter(({ name }) => !omitted.has(name))
     const bytes = omitted.values().reduce((sum, each) => sum + each, result.relation.bytes)
-    this.#stored ??= { ...result, relation: { ...result.relation, columns, bytes } }
+    this.#stored ??= this.#withoutOmitted(result, bytes)
     // The dataset may hold stored results of its own.
     this.#step = { ...this.#step, inputs: [] }
+  }
+
+  #asPinned(): ComputedResult | undefined {
+    const { encodedBytes } = this.#context
+    const written = this.#asWritten()
+    return written && encodedBytes !== undefined ? this.#withoutOmitted(written, encodedBytes) : undefined
+  }
+
+  /** @param bytes Those of all columns. */
+  #withoutOmitted({ relation, steps }: ComputedResult, bytes: number): ComputedResult {
+    const columns = relation.columns.filter(({ name }) => !this.#context.omitted.has(name))
+    return { relation: { ...relation, columns, bytes }, steps }
   }
 
   /** The dataset's own files. A step need rewrite them only to count their rows, or to coalesce a small result. */

@@ -28,10 +28,17 @@ type ScanInput = Extract<Input, { splits: unknown }>
  * @param functions If they have not been listed, any call but an operator may be an aggregate or volatile.
  */
 export function isScanQuery(query: Select, functions: Functions | undefined): query is ScanQuery {
+  return (
+    filtersAndProjects(query, functions) &&
+    expressionsIn(query).every(each => each.class !== 'STAR' || isPlainStar(each))
+  )
+}
+
+/** Like `isScanQuery`, but a star may also leave out, rename or replace columns. */
+export function filtersAndProjects(query: Select, functions: Functions | undefined): boolean {
   if (query.from_table.type !== 'BASE_TABLE') return false
   if (query.from_table.sample !== null || query.from_table.column_name_alias.length > 0) return false
   const isRowWise = (each: Expression): boolean => {
-    if (each.class === 'STAR') return isPlainStar(each)
     if (each.type.endsWith('_IN')) return argumentsOf(each).length < JOINED_OPERANDS
     if (each.class !== 'FUNCTION') return each.class !== 'WINDOW' && each.class !== 'SUBQUERY'
     if (each.is_operator || each.function_name === 'getvariable') return true

@@ -23,7 +23,7 @@ import { withPivotValues } from '../parser/pivot-values.ts'
 import { pinColumnNames, pinSubqueryKeys, wrapSummarize } from '../parser/pinned-values.ts'
 import { readStatement, type Statement } from '../parser/statement.ts'
 import { nameOf, outerTables } from '../parser/table-names.ts'
-import type { Query } from '../parser/tree.ts'
+import { copied, type Query } from '../parser/tree.ts'
 import { withFallback } from '../parser/not-distributable.ts'
 import { inlineViews } from '../sources/catalog/views.ts'
 import { NO_ORIGINS, type ColumnOrigins } from '../duckdb/file-values.ts'
@@ -124,6 +124,12 @@ async function textsOf(
   return await withBound(spec, action, run, values)
 }
 
+/** The tables that a query names more than once. Without a tree, that may be any. */
+function readRepeatedly(tree: Query | undefined, sources: ReadonlyMap<string, TableSource>): TableSource[] {
+  const read = tree && outerTables(copied(tree)).map(table => sources.get(nameOf(table)))
+  return [...sources.values()].filter(source => !read || read.indexOf(source) !== read.lastIndexOf(source))
+}
+
 /** Takes a parsed statement through name resolution and binding. */
 class QueryRun {
   readonly #spec: QuerySpec
@@ -151,6 +157,8 @@ class QueryRun {
     this.#steps.runner.reports.push(...before)
     const { tree } = this.#statement
     const sources = known ?? (await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action))
+    const { restartable } = this.#action.options
+    if (restartable) for (const source of readRepeatedly(tree, sources)) restartable.tables.delete(source)
     const feed = await feedWithoutKeysIn(sources.values(), this.#action)
     if (feed !== undefined) refuseUpdateTypes(feed, tree, this.#spec.parameters)
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')

@@ -33,6 +33,7 @@ import { isScanQuery, type ScanQuery } from './plain-scan.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { peersOfQuery } from './query-peers.ts'
 import type { QuerySpec } from './query-spec.ts'
+import { isRowWise, isWorthDividing } from './rdd-partitions.ts'
 import { lookUpFiles } from './skipped-files.ts'
 import { UdfCosts } from './udf-costs.ts'
 
@@ -47,10 +48,12 @@ export interface Planned {
   last: Step
   before: SqlStep[]
   scan?: ScanQuery
+  /** `last` is the whole query, and keeps or drops each row of one table by itself. */
+  isRowWise?: true
   /** `last` is the whole query, which reads less than `wholeBytes` and calls no udf that may be costly. */
   isSmall?: true
-  /** Set if it was planned for a part of the mesh, which suits only `isForCaller`. Another plan must read these clocks. */
-  onFewerPeers?: Pick<DeclaredQuery, 'clocks'>
+  /** Set if it suits only `isForCaller`, as a plan for a part of the mesh does. Another plan must read these clocks. */
+  forCaller?: Pick<DeclaredQuery, 'clocks'>
 }
 
 /** Plans a bound query: finds the rows of its tables, chooses its workers, and runs its steps. */
@@ -100,7 +103,7 @@ export class QuerySteps {
     const inputs = await this.#findInputs(query)
     const costs = new UdfCosts(this.#spec, this.#action)
     const small = costs.mayBeCostly(tree) ? undefined : await planSmall(tree, inputs, { binder, tuning })
-    if (small !== undefined) return { ...(await this.finished(small)), ...scanOf(tree), isSmall: true }
+    if (small !== undefined) return await this.#finishedSmall(small, query)
     const [functions, workers] = await Promise.all([Functions.of(binder), this.#workers()])
     const { relations } = catalog
     if (workers.overNetwork)
@@ -117,7 +120,7 @@ export class QuerySteps {
     const scan = scanOf(tree, functions)
     if (!this.#isShort) return { ...(await this.finished(last)), ...scan }
     const named = { ...last, rules: ['fewer-peers', ...(last.rules ?? [])] }
-    return { ...(await this.finished(named)), ...scan, onFewerPeers: { clocks: query.clocks } }
+    return { ...(await this.finished(named)), ...scan, forCaller: { clocks: query.clocks } }
   }
 
   /** One task that runs a query's text over all rows and columns of its tables. */
@@ -137,6 +140,15 @@ export class QuerySteps {
     if (this.#action.runsJobs) await this.#warnOf(step)
     const outline = await outlineOf(step, this.#binder)
     return { last: { ...step, ...outline }, before: this.runner.reports }
+  }
+
+  /** Listing the functions takes longer than many a small query, so it waits until RDD functions read many of its rows. */
+  async #finishedSmall(step: Step, { tree, binder, clocks }: TreeWithTables): Promise<Planned> {
+    const planned: Planned = { ...(await this.finished(step)), ...scanOf(tree), isSmall: true }
+    if (planned.isRowWise || !isWorthDividing(step)) return planned
+    return this.#isForCaller
+      ? { ...planned, forCaller: { clocks } }
+      : { ...planned, ...scanOf(tree, await Functions.of(binder)) }
   }
 
   /** Gives the catalog the row groups, columns and fields that the query needs of each table. */
@@ -225,6 +237,7 @@ export class QuerySteps {
 }
 
 /** @param functions Small queries are planned without them. */
-function scanOf(tree: Query, functions?: Functions): Pick<Planned, 'scan'> {
-  return tree.type === 'SELECT_NODE' && isScanQuery(tree, functions) ? { scan: tree } : {}
+function scanOf(tree: Query, functions?: Functions): Pick<Planned, 'scan' | 'isRowWise'> {
+  if (tree.type === 'SELECT_NODE' && isScanQuery(tree, functions)) return { scan: tree, isRowWise: true }
+  return isRowWise(tree, functions) ? { isRowWise: true } : {}
 }

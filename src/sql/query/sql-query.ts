@@ -21,6 +21,7 @@ import { refuseSparkSyntax } from '../parser/spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery } from './query-run.ts'
 import type { QuerySpec } from './query-spec.ts'
+import { dividedForFunctions } from './rdd-partitions.ts'
 import { withNestedZones } from '../duckdb/instants.ts'
 import { resultOf } from '../planner/subqueries/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saving/saved-formats.ts'
@@ -294,7 +295,7 @@ export class SqlQuery implements ComputedSource {
   }
 
   async steps(action: ActionContext): Promise<SqlStep[]> {
-    const { before, last } = await this.#plan(action)
+    const { before, last } = this.#forReader(await this.#plan(action), action)
     return [...before, reportOf(last, action.runsJobs)]
   }
 
@@ -321,7 +322,7 @@ export class SqlQuery implements ComputedSource {
     if (this.#storedRows !== undefined) return this.#storedRows
     const planned =
       rowsMax === undefined
-        ? await this.#plan(action)
+        ? this.#forReader(await this.#plan(action), action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
     const { last, scan } = planned
     const options = rowOptionsOf(this.options)
@@ -345,6 +346,13 @@ export class SqlQuery implements ComputedSource {
     }
     const output = { kind: 'rows', options: { integers: 'number' } } as const
     return this.#withAttempt(fragmentOf(counting, output, this.#spec.settings), planned)
+  }
+
+  /** RDD functions get partitions of their own, unless the user has set their number. */
+  #forReader(planned: Planned, { isForCaller }: ActionContext): Planned {
+    if (isForCaller === true || !planned.isRowWise || this.#spec.tuning.parts !== undefined) return planned
+    const last = dividedForFunctions(planned.last)
+    return last === planned.last ? planned : { ...planned, last, smallInputs: undefined }
   }
 
   #withAttempt(lineage: StepLineage, { smallInputs }: Planned): StepLineage {
@@ -464,13 +472,18 @@ export class SqlQuery implements ComputedSource {
 
   /** Concurrent actions all use the plan that finished first. */
   async #plan(action: ActionContext): Promise<Planned> {
+    const restartable = action.isForCaller === true ? action.options.restartable : undefined
+    // A later action may plan again, and must then read the same clocks.
+    if (restartable) this.#spec = { ...this.#spec, clocks: this.#spec.clocks ?? new Map() }
     const planned = this.#plannedFor(action) ?? (await this.#bound(action, query => query.plan()))
+    // Other actions cannot start over, so they must not read its steps.
+    if (restartable?.hasPinned) return planned
     return action.runsJobs ? (this.#planned = this.#plannedFor(action) ?? planned) : planned
   }
 
-  /** A plan for fewer peers would leave RDD functions and other queries too few partitions. */
+  /** A plan for the caller may leave RDD functions and other queries too few partitions. */
   #plannedFor({ isForCaller }: ActionContext): Planned | undefined {
-    const { clocks } = this.#planned?.onFewerPeers ?? {}
+    const { clocks } = this.#planned?.forCaller ?? {}
     if (clocks === undefined || isForCaller === true) return this.#planned
     this.#spec = { ...this.#spec, clocks }
     return undefined

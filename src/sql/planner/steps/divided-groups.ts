@@ -16,8 +16,7 @@ export function dividedSplits(table: ReadTable, parts: number): InputSplit[] | u
   if (relation.kind !== 'stored' || !hasLongRows(table)) return undefined
   const partBytes = bytesOfSplits(relation.splits) / parts
   const rowBytes = rowBytesOf(table)
-  const hasLists = table.columns.some(({ type }) => containsKind(type, 'list', 'map'))
-  const piecesMax = hasLists ? PIECES_MAX.lists : PIECES_MAX.flat
+  const piecesMax = piecesMaxOf(table)
   const splits = relation.splits.flatMap(split => {
     const { start, end, rows = 0, isRowGroup = false } = split
     const worthwhile = Math.floor((rows * rowBytes) / PART_BYTES.min)
@@ -27,7 +26,13 @@ export function dividedSplits(table: ReadTable, parts: number): InputSplit[] | u
   return splits.length > relation.splits.length ? splits : undefined
 }
 
-function piecesOf(group: InputSplit, rows: number, count: number): InputSplit[] {
+/** The most tasks that should share one of a table's row groups. */
+export function piecesMaxOf({ columns }: ReadTable): number {
+  return columns.some(({ type }) => containsKind(type, 'list', 'map')) ? PIECES_MAX.lists : PIECES_MAX.flat
+}
+
+/** Splits a row group of this many rows evenly. */
+export function piecesOf(group: InputSplit, rows: number, count: number): InputSplit[] {
   const rowAt = (piece: number): number => Math.floor((piece * rows) / count)
   const byteAt = (piece: number): number =>
     group.start + Math.floor((piece * (group.end - group.start)) / count)

@@ -39,11 +39,21 @@ export interface ActionContext extends Pick<Probe, 'runsJobs' | 'isForCaller'> {
     storesAsIs?: ((column: string) => boolean) | undefined
     /** Like `mergesSchema`, but only for the sources of DataFrames. */
     mergesFrames?: boolean | undefined
+    /** Set if the action can start over, and so can read rows without replicas. */
+    restartable?: Restartable | undefined
     /** Steps run even if peers have their output, and their reports get profiles. */
     isProfiled?: boolean | undefined
     /** The results of the queries that a dry run has planned so far. Several of its queries may read the same one. */
     estimates?: WeakMap<object, { relation: Exchange; steps: SqlStep[] }> | undefined
   }
+}
+
+/** The first attempt of an action whose caller gets no row before it has succeeded. */
+export interface Restartable {
+  /** The tables that no earlier action and no other query reads. */
+  tables: Set<object>
+  /** It reads a pinned copy of one of them. */
+  hasPinned: boolean
 }
 
 export interface StepHooks {
