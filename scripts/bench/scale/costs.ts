@@ -5,6 +5,7 @@ import { cpuSeconds, withWorkers, type BenchMesh } from '../bench-mesh.ts'
 import { timeMs } from '../figures.ts'
 import { treeSeconds } from '../peers/engine.ts'
 import { mainThreadSeconds } from '../support/processor-time.ts'
+import { trafficOf, type Traffic } from './traffic.ts'
 
 const SETTLE_MS = 15_000
 const IDLE_MS = 15_000
@@ -14,42 +15,96 @@ const ROWS = 4_000_000
 const KEYS = 1_000_003
 const JOB_TIMEOUT_MS = 600_000
 
-/** What is measured, with its unit. */
-export const COST_NAMES = {
+/** What is measured, with its unit. Processor times of work leave out what idle peers take meanwhile. */
+const MESH_COSTS = {
   up: '`shoal up`, s',
   term: 'Raft term at the end',
   idle: 'idle peer with its worker, % of a core',
   sockets: 'idle peer, sockets',
   mkdir: 'mkdir, processor ms of the mesh',
   mkdirBusiest: 'mkdir, ms of the busiest main thread',
-  firstShuffle: 'first shuffle, processor s of the peers',
-  shuffle: 'warm shuffle, processor s of the peers',
+  pause: 'peer with its worker in the pause, % of a core',
+  pauseSockets: 'peer after the pause, sockets',
   memory: 'peer with its worker at the end, MiB',
 } as const
 
-export type Cost = keyof typeof COST_NAMES
+const SHUFFLE_COSTS = {
+  peers: 'processor s of the peers',
+  all: 'processor s with workers and client',
+  elapsed: 'elapsed s',
+  fetches: 'fetches',
+  handshakes: 'handshakes',
+} as const
 
-/** Measures a mesh that has just started, and yields each cost as soon as it is known. */
-export async function* measureCosts(bench: BenchMesh): AsyncGenerator<[Cost, number]> {
+export interface Cost {
+  kind: keyof typeof MESH_COSTS | keyof typeof SHUFFLE_COSTS
+  name: string
+  value: number
+}
+
+/** In seconds. `all` includes workers and this client, and `busiest` is one main thread. */
+type Spent = Record<'elapsed' | 'all' | 'peers' | 'busiest', number>
+
+/**
+ * Measures a mesh that has just started, and yields each cost as soon as it is known.
+ * @param options.trafficFolder That of `countingBuild`.
+ * @param options.pauseSeconds Before the third shuffle, which shows whether the peers have kept their connections.
+ */
+export async function* measureCosts(
+  bench: BenchMesh,
+  { trafficFolder, pauseSeconds }: { trafficFolder: string; pauseSeconds: number },
+): AsyncGenerator<Cost> {
   const { mesh } = bench
   const pids = bench.peers.map(({ pid }) => pid)
-  yield ['up', bench.formedMs / 1_000]
+  const coreShare = ({ all, elapsed }: Spent): number => (100 * all) / elapsed / pids.length
+  const sockets = (): number => sum(pids.map(socketsOf)) / pids.length
+  yield meshCost('up', bench.formedMs / 1_000)
 
   await sleep(SETTLE_MS)
-  const idle = await spentOn(pids, () => sleep(IDLE_MS))
-  yield ['idle', (100 * idle.all) / idle.elapsed / pids.length]
-  yield ['sockets', sum(pids.map(socketsOf)) / pids.length]
+  const early = await spentOn(pids, () => sleep(IDLE_MS))
+  yield meshCost('idle', coreShare(early))
+  yield meshCost('sockets', sockets())
 
   const writes = await spentOn(pids, async () => {
     for (let i = 0; i < DIRECTORIES; i++) await mesh.fs.mkdir(`/directory-${i}`)
   })
-  yield ['mkdir', (1_000 * writes.all) / DIRECTORIES]
-  yield ['mkdirBusiest', (1_000 * writes.busiest) / DIRECTORIES]
+  const shuffle = async (value: number): Promise<Spent & Traffic> => {
+    const before = await trafficOf(pids, trafficFolder)
+    const spent = await spentOn(pids, () => checkedShuffle(mesh, value))
+    const { fetches, handshakes } = await trafficOf(pids, trafficFolder)
+    return { ...spent, fetches: fetches - before.fetches, handshakes: handshakes - before.handshakes }
+  }
+  const first = await shuffle(1)
+  const warm = await shuffle(2)
+  const pause = await spentOn(pids, () => sleep(1_000 * pauseSeconds))
+  yield meshCost('pause', coreShare(pause))
+  yield meshCost('pauseSockets', sockets())
 
-  yield ['firstShuffle', (await spentOn(pids, () => checkedShuffle(mesh, 1))).peers]
-  yield ['shuffle', (await spentOn(pids, () => checkedShuffle(mesh, 2))).peers]
-  yield ['memory', sum(pids.map(pid => withWorkers(pid, proportionalMib))) / pids.length]
-  yield ['term', (await mesh.status()).term]
+  // A large mesh that has just started idles at up to twice its later rate.
+  const idle = 1_000 * pauseSeconds >= IDLE_MS && coreShare(pause) < coreShare(early) ? pause : early
+  yield meshCost('mkdir', (1_000 * beyond(idle, writes).all) / DIRECTORIES)
+  yield meshCost('mkdirBusiest', (1_000 * writes.busiest) / DIRECTORIES)
+  yield* shuffleCosts('first shuffle', beyond(idle, first))
+  yield* shuffleCosts('warm shuffle', beyond(idle, warm))
+  yield* shuffleCosts(`shuffle after a pause of ${pauseSeconds} s`, beyond(idle, await shuffle(3)))
+
+  yield meshCost('memory', sum(pids.map(pid => withWorkers(pid, proportionalMib))) / pids.length)
+  yield meshCost('term', (await mesh.status()).term)
+}
+
+function meshCost(kind: keyof typeof MESH_COSTS, value: number): Cost {
+  return { kind, name: MESH_COSTS[kind], value }
+}
+
+function shuffleCosts(shuffle: string, measured: Spent & Traffic): Cost[] {
+  const kinds = ['peers', 'all', 'elapsed', 'fetches', 'handshakes'] as const
+  return kinds.map(kind => ({ kind, name: `${shuffle}, ${SHUFFLE_COSTS[kind]}`, value: measured[kind] }))
+}
+
+/** Subtracts the timers of idle peers, which take most of a core if 64 peers share a machine. */
+function beyond<Work extends Spent>(idle: Spent, spent: Work): Work {
+  const share = spent.elapsed / idle.elapsed
+  return { ...spent, all: spent.all - share * idle.all, peers: spent.peers - share * idle.peers }
 }
 
 /** An all-to-all shuffle. Each `value` makes a different one, so that no map output is reused. @throws if it is wrong */
@@ -63,11 +118,7 @@ export async function checkedShuffle(mesh: Mesh, value: number): Promise<void> {
   if (total !== ROWS * value + KEYS) throw new Error(`the shuffle gave ${total}, not ${ROWS * value + KEYS}`)
 }
 
-/** In seconds. `all` includes workers and this client, and `busiest` is one main thread. */
-async function spentOn(
-  pids: readonly number[],
-  work: () => Promise<unknown>,
-): Promise<Record<'elapsed' | 'all' | 'peers' | 'busiest', number>> {
+async function spentOn(pids: readonly number[], work: () => Promise<unknown>): Promise<Spent> {
   const read = () => ({
     all: sum(pids.map(treeSeconds)) + cpuSeconds(process.pid),
     peers: sum(pids.map(pid => cpuSeconds(pid))),

@@ -1,12 +1,14 @@
 import type { TaskIsolation } from '../../../src/node/control.ts'
-import { BenchMesh } from '../bench-mesh.ts'
+import { tempFolder } from '../../../test/support/temp-folder.ts'
+import { BenchMesh, CHECKOUT, type Build } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
-import { onRelease, PREVIOUS_RELEASE } from '../releases/previous-release.ts'
-import { COST_NAMES, measureCosts, type Cost } from './costs.ts'
+import { onRelease, PREVIOUS_RELEASE, type BaselineOptions } from '../releases/previous-release.ts'
+import { measureCosts, type Cost } from './costs.ts'
 import { surviveFaults } from './faults.ts'
+import { countingBuild } from './traffic.ts'
 import { NOISE } from '../peers/peers.ts'
 
-export interface ScaleOptions {
+export interface ScaleOptions extends BaselineOptions {
   /** The numbers of peers. */
   sizes: number[]
   tasks: TaskIsolation
@@ -14,13 +16,15 @@ export interface ScaleOptions {
   baseline: boolean
   /** Whether peers of large meshes are killed at the end. */
   faults: boolean
+  /** The pause before the third shuffle. Idle connections may close after two minutes. */
+  idleSeconds: number
 }
 
 const BASE_PEERS = 8
 const TARGET_PEERS = 64
 
 /** The most that 64 peers may cost, as a multiple of what 8 peers cost. */
-const GROWTH_MAX: Partial<Record<Cost, number>> = { up: 12, term: 1 }
+const GROWTH_MAX: Partial<Record<Cost['kind'], number>> = { up: 12, term: 1 }
 
 /**
  * How the cost of the same work grows with the number of peers. Scores are multiples of the cost with 8 peers where that
@@ -28,34 +32,37 @@ const GROWTH_MAX: Partial<Record<Cost, number>> = { up: 12, term: 1 }
  */
 export async function scale(
   figures: Figures,
-  { sizes, tasks, baseline, faults }: ScaleOptions,
+  { sizes, tasks, baseline, baselineCommit, faults, idleSeconds }: ScaleOptions,
 ): Promise<void> {
-  let base: Map<Cost, number> | undefined
+  const baselineName = baselineCommit ?? PREVIOUS_RELEASE.version
+  await using traffic = await tempFolder('traffic')
+  const measuring = { trafficFolder: traffic.path, pauseSeconds: idleSeconds }
+  let base: Map<string, number> | undefined
   for (const peers of sizes) {
     const settings = { peers, workers: 1, tasks, onWarning: () => {} }
-    const costs = { checkout: new Map<Cost, number>(), release: new Map<Cost, number>() }
+    const start = (build: Build): Promise<BenchMesh> =>
+      BenchMesh.start({ ...settings, build: countingBuild(build, traffic.path) })
+    const costs = { checkout: new Map<string, number>(), release: new Map<string, number>() }
     if (baseline) {
       await onRelease(async build => {
-        await using bench = await BenchMesh.start({ ...settings, build })
-        for await (const [cost, value] of measureCosts(bench)) costs.release.set(cost, value)
-      }).catch((error: unknown) => {
-        figures.add({
-          name: `${peers} peers of ${PREVIOUS_RELEASE.version}`,
-          value: `failed: ${String(error)}`,
-        })
+        await using bench = await start(build)
+        for await (const { name, value } of measureCosts(bench, measuring)) costs.release.set(name, value)
+      }, baselineCommit).catch((error: unknown) => {
+        figures.add({ name: `${peers} peers of ${baselineName}`, value: `failed: ${String(error)}` })
       })
     }
     if (peers === BASE_PEERS) base = costs.checkout
-    await using bench = await BenchMesh.start(settings)
-    for await (const [cost, value] of measureCosts(bench)) {
-      costs.checkout.set(cost, value)
-      const [released, growthMax] = [costs.release.get(cost), GROWTH_MAX[cost]]
-      const unit = growthMax === undefined ? released : base?.get(cost)
+    await using bench = await start(CHECKOUT)
+    for await (const { kind, name, value } of measureCosts(bench, measuring)) {
+      costs.checkout.set(name, value)
+      const [released, growthMax] = [costs.release.get(name), GROWTH_MAX[kind]]
+      const unit = growthMax === undefined ? released : base?.get(name)
       figures.add({
-        name: `${peers} peers: ${COST_NAMES[cost]}`,
+        name: `${peers} peers: ${name}`,
         value: rounded(value),
-        ...(released !== undefined && { against: `${rounded(released)} in ${PREVIOUS_RELEASE.version}` }),
-        ...(unit !== undefined && { score: value / unit }),
+        ...(released !== undefined && { against: `${rounded(released)} in ${baselineName}` }),
+        // A warm shuffle may need no handshake.
+        ...(unit !== undefined && unit > 0 && { score: value / unit }),
         ...(peers === TARGET_PEERS && { target: { atMost: growthMax ?? NOISE } }),
       })
     }
