@@ -50,8 +50,12 @@ export const CHANNEL_LIMITS = {
   clientRestLimitMs: 120_000,
   /** Silence after which an idle connection is pinged. */
   keepAliveMs: 30_000,
-  /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. */
+  /** Bytes of large bodies after which a pair on a slow link opens its bulk connection. */
   bulkAfterBytes: 512 * KIB,
+  /** On a faster link, the pair opens it after the bytes that the link carries in this time. */
+  bulkAfterMs: 250,
+  /** The upper bound of those bytes, which pay for the handshake on any link. */
+  bulkAfterBytesMax: 8 * MIB,
   /** Bytes of large bodies after which a client opens its bulk connection, which serves only to move the peer's TLS to a thread. */
   clientBulkAfterBytes: 16 * MIB,
   /** A bulk connection that could not be opened is tried again after this. */
@@ -152,8 +156,8 @@ export const TRANSPORT_LIMITS = {
   fullMeshWithoutRelaysMax: 50,
   /** A connection is idle after this long without a request or one-way message. */
   idleAfterMs: 120_000,
-  /** Idle connections that stay, besides those of neighbours, voters, gossip and relays. More are closed. */
-  idleConnectionsMax: 4,
+  /** Idle connections that stay, besides those of neighbours, voters, gossip and relays. Each costs a ping in 30 s. */
+  idleConnectionsMax: 128,
   /** One-way messages that wait for a dial, per target; the oldest are dropped. */
   notesWaitingMax: 64,
   /** Connected clients. More are refused with BUSY, so that they cannot lock out other peers. */

@@ -52,7 +52,7 @@ export class BulkLane implements BulkOwner {
   #threadedDialMs = -Infinity
   /** Bytes of large bodies that had to use the control connection. */
   #controlBodyBytes = 0
-  #afterBytes = Infinity
+  #role: Role = 'peer'
   #movedOut = 0
   /** The number of the remote's moves seen on the control connection. */
   #movedIn = 0
@@ -75,8 +75,7 @@ export class BulkLane implements BulkOwner {
    * @param role `client` if either end is one.
    */
   enable(dial: BulkDial | undefined, role: Role = 'peer'): void {
-    const { bulkAfterBytes, clientBulkAfterBytes } = this.#options.limits
-    this.#afterBytes = role === 'client' ? clientBulkAfterBytes : bulkAfterBytes
+    this.#role = role
     this.#dial = dial
     this.#ask = () => (dial ? dial(false) : this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
   }
@@ -171,6 +170,14 @@ export class BulkLane implements BulkOwner {
 
   get #usable(): BulkConnection | undefined {
     return this.#connections.findLast(connection => connection.takesBodies)
+  }
+
+  /** Bodies delay little on a fast link. An overloaded peer measures no rate, and can least afford a handshake. */
+  get #afterBytes(): number {
+    const { bulkAfterBytes, bulkAfterMs, bulkAfterBytesMax, clientBulkAfterBytes } = this.#options.limits
+    if (this.#role === 'client') return clientBulkAfterBytes
+    const bytes = ((this.rate.bytesPerSecond(performance.now()) ?? Infinity) * bulkAfterMs) / 1_000
+    return Math.max(bulkAfterBytes, Math.min(bytes, bulkAfterBytesMax))
   }
 
   /** Replaces a busy connection with a threaded one. The old one finishes its bodies, and closes when it is idle. */

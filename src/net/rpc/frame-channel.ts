@@ -113,6 +113,7 @@ export class FrameChannel {
       restLimitMs: options.toClient === true ? limits.clientRestLimitMs : limits.peerRestLimitMs,
       isBusy: () => this.exchanges > 0,
       ping: () => this.#writer.ping(),
+      needsPing: () => this.#writer.meter.needsPing,
       slowdown: () => this.#writer.meter.rate.slowdown,
       onSuspect: isSuspect => options.onSuspect?.(isSuspect, this),
       onSilent: limitMs => this.abortSilent(limitMs),

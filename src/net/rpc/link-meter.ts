@@ -121,6 +121,8 @@ export class LinkMeter {
   #periods: { startMs: number; rttMs: number }[] = []
   /** False while all round trips were measured under overload. */
   #isRttValid = false
+  /** The latest reply or pong took longer than the shortest round trip explains. */
+  #wasLate = false
   /** A bulk connection shares the rate of its control connection. */
   rate = new LinkRate()
 
@@ -136,6 +138,11 @@ export class LinkMeter {
   /** Written bytes that no ping follows yet. */
   get unpingedBytes(): number {
     return this.#writtenBytes - this.#pingedBytes
+  }
+
+  /** False while replies confirm the round trip. Only a ping can tell a slower route from a slow handler. */
+  get needsPing(): boolean {
+    return this.#wasLate || !this.#isRttValid
   }
 
   link(nowMs: number): Link {
@@ -188,6 +195,7 @@ export class LinkMeter {
     const ping = this.#pings.shift()
     if (ping === undefined) return false
     this.#rttMs = Math.min(this.#rttMs ?? Infinity, nowMs - ping.sentMs)
+    this.#wasLate = nowMs - ping.sentMs >= this.#rttMs + ROUTE_CHANGE.riseMs
     const isValid = this.rate.slowdown < OVERLOADED
     this.#isRttValid ||= isValid
     // Exclude the round trip and the transfer time of earlier bytes.
@@ -199,6 +207,15 @@ export class LinkMeter {
     this.#confirmedBytes = ping.offset
     this.#pongMs = nowMs
     return bytes >= CONFIRM_BYTES
+  }
+
+  /** A reply includes the time of its handler, so it counts only if it shows that the route has not become slower. */
+  onReply(sentMs: number, nowMs: number): void {
+    if (this.#rttMs === undefined) return
+    this.#wasLate = nowMs - sentMs >= this.#rttMs + ROUTE_CHANGE.riseMs
+    if (this.#wasLate) return
+    this.#rttMs = Math.min(this.#rttMs, nowMs - sentMs)
+    this.#addRoundTrip(sentMs, nowMs - sentMs, true)
   }
 
   /** A ping under overload or behind large frames has waited. It starts no period, so it can only lower the estimate. */

@@ -8,6 +8,8 @@ export interface LivenessMonitorOptions {
   /** True while requests are in flight. */
   isBusy(): boolean
   ping(): void
+  /** False while replies show the round trip. @default true */
+  needsPing?(): boolean
   /** The factor by which silence limits are stretched. @default that of this process */
   slowdown?(): number
   /** Called at each check while the remote is suspect, and with false when it recovers. */
@@ -19,7 +21,7 @@ export interface LivenessMonitorOptions {
 const TRANSFER_BYTES = 4096
 /** Pings also measure the link, so one is sent after this many keep-alive intervals whatever the traffic. */
 const MEASURE_INTERVALS = 4
-/** A request is preceded by a ping after this many ping intervals, so that a link in use has a current round trip. */
+/** Unless replies show the round trip, a request is preceded by a ping after this many ping intervals. */
 const REMEASURE_INTERVALS = 2
 /** A keep-alive is early by up to this share of its interval. The end that hears it then need not send its own. */
 const JITTER_SHARE = 0.1
@@ -73,7 +75,7 @@ export class LivenessMonitor {
     const nowMs = performance.now()
     const isStale = nowMs - this.#pingedMs >= REMEASURE_INTERVALS * this.#options.limits.pingIntervalMs
     // `#measureAfter` sends the first pings of a new connection.
-    if (isStale && this.#pingedMs > 0) this.#ping()
+    if (isStale && this.#pingedMs > 0 && this.#options.needsPing?.() !== false) this.#ping()
     this.#busyMs ??= nowMs
     this.#startPolling()
   }

@@ -41,6 +41,8 @@ interface PendingCall {
   bodyClass: BodyClass
   /** False once the reply's head is here. */
   waiting: boolean
+  /** When the request was made, by `performance.now()`. */
+  startedMs: number
   resolve(reply: ChannelReply): void
   reject(error: Error): void
   timer: CallTimer
@@ -97,6 +99,7 @@ export class OutboundRequests {
         what,
         bodyClass: options.bodyClass,
         waiting: true,
+        startedMs: performance.now(),
         resolve,
         reject,
         timer: new CallTimer({
@@ -131,6 +134,7 @@ export class OutboundRequests {
     if (call === undefined) return this.#onEcho(id)
     if (!call.waiting) throw violation('a second reply to one request')
     call.waiting = false
+    this.#options.writer.meter.onReply(call.startedMs, performance.now())
     call.timer.stop()
     if (!message.bodyFollows) {
       this.#finish(id, call)

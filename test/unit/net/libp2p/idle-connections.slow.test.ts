@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { asPeerId, message, sleep, type PeerId } from '../../../../src/base/index.ts'
+import { TRANSPORT_LIMITS } from '../../../../src/net/config.ts'
 import { dialsFirst, neighboursOf, surplusOf } from '../../../../src/net/libp2p/connection-policy.ts'
 import { isInGossipMesh } from '../../../../src/net/libp2p/gossip-topics.ts'
 import { LinkedTransports } from '../../../support/net/linked-transports.ts'
@@ -60,6 +61,17 @@ test('the least recently used idle connections over the limit are selected for c
     { usedMs: 20 },
     { usedMs: 10 },
   ])
+})
+
+test('a peer in a mesh of 128 keeps all its idle connections, and one in a mesh of 1,000 does not', () => {
+  const surplus = (peers: number): number =>
+    surplusOf(
+      Array.from({ length: peers - 1 }, () => ({ usedMs: 0 })),
+      3_600_000,
+      TRANSPORT_LIMITS,
+    ).length
+  expect(surplus(128)).toBe(0)
+  expect(surplus(1_000)).toBeGreaterThan(800)
 })
 
 test('messages that race with an idle close all arrive, and listeners see no close event', async () => {

@@ -14,6 +14,8 @@ const note = message({ name: 'test.note', request: z.null(), reply: z.void(), fr
 const push = message({ name: 'test.push', request: z.null(), reply: z.null(), from: 'peers' })
 const pull = message({ name: 'test.pull', request: z.number(), reply: z.null(), from: 'peers' })
 const DATA = randomBytes(4 * MIB)
+/** Every link opens its bulk connection as early as a slow one. */
+const EAGER = { bulkAfterMs: 0, bulkAfterBytesMax: 0 }
 
 async function until(check: () => void): Promise<void> {
   await vi.waitFor(check, { timeout: 10_000, interval: 20 })
@@ -54,7 +56,7 @@ async function opensBulk(a: PeerTransport, b: PeerTransport): Promise<void> {
 }
 
 test('only large bodies open a bulk connection, from the dialling end, and they arrive intact', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b } = await pair(net)
   for (let i = 0; i < 20; i++) await fetches(a, b, 60_000)
   expect(net.connectionsTo('b')).toBe(1)
@@ -68,7 +70,7 @@ test('only large bodies open a bulk connection, from the dialling end, and they 
 })
 
 test('a call does not wait behind a large body', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b, taken } = await pair(net)
   await opensBulk(a, b)
   net.links.set('a', 'b', { bytesPerSecond: 100_000 })
@@ -82,7 +84,7 @@ test('a call does not wait behind a large body', async () => {
 })
 
 test('a one-way message does not wait behind many small bodies', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b, taken } = await pair(net)
   const arrived = Promise.withResolvers<number>()
   b.handle(note, () => arrived.resolve(taken.bytes))
@@ -96,7 +98,7 @@ test('a one-way message does not wait behind many small bodies', async () => {
 })
 
 test('an idle bulk connection is closed, and opened again when it is needed', async () => {
-  await using net = new LinkedTransports({ channelLimits: { bulkIdleMs: 300 } })
+  await using net = new LinkedTransports({ channelLimits: { ...EAGER, bulkIdleMs: 300 } })
   const { a, b } = await pair(net)
   const events: string[] = []
   a.onConnection((_, state) => events.push(state))
@@ -108,7 +110,7 @@ test('an idle bulk connection is closed, and opened again when it is needed', as
 })
 
 test('a body on the bulk connection fails with the error of its source, or when the connection breaks', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b } = await pair(net)
   await opensBulk(a, b)
   const failure = async (fail: () => Promise<void>): Promise<unknown> => {
@@ -127,7 +129,7 @@ test('a body on the bulk connection fails with the error of its source, or when 
 })
 
 test('refuse() closes both the main and the bulk connection of a peer', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b } = await pair(net)
   await opensBulk(a, b)
   b.refuse([a.self])
@@ -135,7 +137,7 @@ test('refuse() closes both the main and the bulk connection of a peer', async ()
 })
 
 test('heavy traffic moves to a threaded connection, where bodies arrive intact or fail if it breaks', async () => {
-  await using net = new LinkedTransports()
+  await using net = new LinkedTransports({ channelLimits: EAGER })
   const { a, b, taken } = await pair(net)
   using serve = vi.spyOn(HelperThread.prototype, 'serve')
   await opensBulk(a, b)

@@ -1,12 +1,14 @@
 import { createHash, randomBytes } from 'node:crypto'
 import * as fc from 'fast-check'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bodyOf, ShoalError } from '../../../../src/base/index.ts'
+import { pinSlowdown } from '../../../../src/base/time/overload.ts'
 import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import { BODY_WINDOW_BYTES, CHANNEL_LIMITS } from '../../../../src/net/config.ts'
 import type { ChannelLimits } from '../../../../src/net/config.ts'
 import type { RawAnswer } from '../../../../src/net/rpc/dispatcher.ts'
 import { FrameChannel } from '../../../../src/net/rpc/frame-channel.ts'
+import { FrameWriter } from '../../../../src/net/rpc/frame-writer.ts'
 import type { ChannelRequest } from '../../../../src/net/rpc/inbound-requests.ts'
 import type { ChannelCallOptions } from '../../../../src/net/rpc/outbound-requests.ts'
 import {
@@ -500,6 +502,37 @@ describe('frame channel', () => {
     await lost
     expect(await a.closed).toEqual(coded('TIMEOUT'))
     expect(a.port.closed).toBe(true)
+  })
+
+  test.each([
+    [0, 0],
+    [100, 9],
+  ])('ten requests whose handler takes %i ms cause %i pings', async (handlerMs, pings) => {
+    vi.useFakeTimers({
+      toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
+    })
+    pinSlowdown(1)
+    const pass = async (ms: number): Promise<void> => {
+      for (let leftMs = ms; leftMs >= 0; leftMs -= 100) {
+        for (let turns = 0; turns < 10; turns++) await new Promise(setImmediate)
+        if (leftMs > 0) vi.advanceTimersByTime(100)
+      }
+    }
+    try {
+      const { a, b } = await pair(async request => {
+        if (handlerMs > 0) await new Promise(resolve => void setTimeout(resolve, handlerMs))
+        return await echo(request)
+      })
+      // A new connection has extra pings.
+      await pass(25_000)
+      using ping = vi.spyOn(FrameWriter.prototype, 'ping')
+      for (let request = 0; request < 10; request++) await Promise.all([call(a), pass(3_000)])
+      expect(ping).toHaveBeenCalledTimes(pings)
+      for (const { channel } of [a, b]) channel.close()
+    } finally {
+      pinSlowdown(undefined)
+      vi.useRealTimers()
+    }
   })
 
   test('an unresponsive remote is disconnected even when the channel is idle', async () => {

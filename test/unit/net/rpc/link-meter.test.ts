@@ -38,13 +38,25 @@ test.each<[string, number[], Pings]>([
   expect(new Set(measure(roundTripsMs, pings).reported)).toEqual(new Set([1]))
 })
 
+test('a prompt reply lowers the round trip, and a late one only asks for a ping', () => {
+  const { meter } = measure([5, 150, 150, 150, 150])
+  const afterReply = (sentMs: number, tookMs: number) => {
+    meter.onReply(sentMs, sentMs + tookMs)
+    return [meter.link(sentMs + tookMs).rttMs, meter.needsPing]
+  }
+  expect(afterReply(10_000, 100)).toEqual([150, true])
+  expect(afterReply(12_000, 3)).toEqual([3, false])
+  for (let period = 0; period < 8; period++)
+    expect(afterReply(14_000 + 2_000 * period, 500)).toEqual([3, true])
+})
+
 test('a longer round trip does not widen the send window, since a queue may have caused it', () => {
   const windowAfter = (rttMs: number): number =>
     measure([1, rttMs, rttMs, rttMs, rttMs]).meter.windowBytes(10_000)
   expect(windowAfter(500)).toBe(windowAfter(1))
 })
 
-test('a connection that carries requests is pinged every two seconds, however promptly it replies', () => {
+test('a connection whose replies do not show its round trip is pinged every two seconds', () => {
   vi.useFakeTimers()
   const ping = vi.fn<() => void>()
   const monitor = new LivenessMonitor({
