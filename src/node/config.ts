@@ -24,7 +24,7 @@ export const EXECUTOR = {
   /** The size of one prefetch. The task fetches the rest itself. */
   prefetchBytesMax: 1024 * 1024,
   /** The total size of all prefetches. */
-  prefetchedBytesMax: 8 * 1024 * 1024,
+  prefetchedBytesMax: 16 * 1024 * 1024,
   /** How long a result waits for the leader to acknowledge what its task cached. Then it is sent anyway. */
   cacheReportTimeoutMs: 1_000,
   /** How long a peer may take to begin sending a cached partition. Then another is asked, or it is recomputed. */

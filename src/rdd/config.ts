@@ -79,6 +79,26 @@ export const SCHEDULER = {
   refetchHolderMs: 10,
   /** The upper bound of that time. */
   refetchMaxMs: 1_000,
+  /** A stage with scattered input runs on few *readers*. They may always form this many pairs with its holders. */
+  freePairs: 100,
+  /** The bytes of input that pay for a further pair. */
+  pairBytes: 256 * 1024,
+  /** The fewest readers. If one hangs, another shows that the stage could go on. */
+  readersMin: 2,
+  /** Costlier tasks get more readers. This much of each worker's time counts as compiling, and not as their cost. */
+  readerWarmUpMs: 200,
+  /** A task costs its processor time, but at least this share of its duration. */
+  readerWaitShare: 0.25,
+  /** The stage is opened to all executors if no task ends in this time for each holder, or in `refetchMaxMs`. */
+  readerStallHolderMs: 20,
+  /** The same limit until the first reader has connected to the holders and fetched its first input. */
+  readerInputMaxMs: 10_000,
+  /** The most tasks that a reader is assigned per worker. */
+  readerDepthMax: 32,
+  /** The same before the cost of the tasks is known. */
+  readerFirstDepthMax: 8,
+  /** A reader gets further tasks when it has this many per worker, or a quarter of a shorter queue. */
+  readerRefillDepth: 2,
   /** Shorter round trips occur within one busy host, and are ignored. */
   roundTripMinMs: 5,
   /** Tasks shorter than this many round trips are queued ahead at executors, which prefetch their buckets. */

@@ -1,11 +1,12 @@
 import type { z } from 'zod'
-import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.ts'
+import { ShoalError, slowdown, toWire, type Logger, type PeerId } from '../../base/index.ts'
 import {
   attemptKey,
   decodePlan,
   DUCKDB_PACKAGE,
   type EndedOutcome,
   type PartitionOf,
+  SCHEDULER,
   type runTasks,
   type ShuffleLocations,
   type TaskId,
@@ -24,6 +25,7 @@ import type { OutcomeHandler } from './results/outcome-handler.ts'
 import type { TaskOutputSink } from './results/task-output-sender.ts'
 import { shortened } from '../shorten-error.ts'
 import type { TaskReports } from './results/task-reports.ts'
+import { SHUFFLE } from './shuffle/config.ts'
 import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 import { decideRetry, FIRST_TRY } from './task-retry.ts'
 
@@ -112,16 +114,30 @@ export class TaskAttempts {
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (head.isOnlyExecutor === true) task.isOnlyExecutor = true
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
-      const prefetched = prefetch && this.#prefetch(locations, prefetch)
+      const prefetched = prefetch && this.#prefetch(locations, prefetch, head.fewReaders !== undefined)
       void this.#run(job, attempt, task, plan, head).finally(() => prefetched?.[Symbol.dispose]())
     }
+    if (head.fewReaders?.awaitsInput === true) await this.#awaitInput(onProgress)
   }
 
-  #prefetch(shuffles: readonly ShuffleLocations[], buckets: readonly PartitionOf[]): Disposable {
+  /** The late answer lets the leader tell the wait for new connections from the time that tasks take. */
+  async #awaitInput(onProgress: () => void): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    using _progress = setInterval(onProgress, SHUFFLE.progressAfterMs).unref()
+    using _deadline = setTimeout(resolve, SCHEDULER.readerInputMaxMs * slowdown()).unref()
+    await Promise.race([this.#parts.shuffles.whenFetched(), promise])
+  }
+
+  #prefetch(
+    shuffles: readonly ShuffleLocations[],
+    buckets: readonly PartitionOf[],
+    hasFewReaders: boolean,
+  ): Disposable {
     return this.#parts.shuffles.prefetch(
       buckets.flatMap(({ node, partition }) =>
         shuffles.filter(each => each.node === node).map(locations => ({ locations, reduce: partition })),
       ),
+      { hasFewReaders },
     )
   }
 

@@ -64,6 +64,11 @@ export const runTasks = message({
     stage,
     /** Set for a stage that may make calls. */
     capacity: stageCapacity.exactOptional(),
+    /**
+     * Few executors have all tasks of the stage, so they fetch in large replies. With `awaitsInput`, the executor answers
+     * when it has prefetched the buckets.
+     */
+    fewReaders: z.object({ awaitsInput: z.boolean() }).exactOptional(),
     /** Tasks start once their executor has these. */
     broadcasts: z.array(broadcastRef).exactOptional(),
     shuffles: z.array(packedLocations),

@@ -17,8 +17,10 @@ export const fetchBuckets = message({
     shuffle: z.string(),
     reduce: count,
     maps: counts,
-    /** Further partitions. The holder appends as many of them as fit into an inline body. */
+    /** Further partitions. The holder appends as many of them as fit into an inline body, or into `replyBytes`. */
     also: counts.exactOptional(),
+    /** A holder of 0.8.0 ignores it, and is asked again for the rest. */
+    replyBytes: count.exactOptional(),
     /** Resumes a fetch: the uncompressed bytes of the body to leave out. */
     offset: count.exactOptional(),
     /** The caller is on another host, so the body may consist of pieces that are compressed one by one. */

@@ -1,5 +1,5 @@
 import { SCHEDULER } from '../config.ts'
-import { scatteredHolders } from './scattered-input.ts'
+import { scatteredInput } from './scattered-input.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 
@@ -22,7 +22,7 @@ export function queueDepths(state: SchedulerState, jobs: readonly JobState[], wa
   const { executors, sessions, outputs } = state
   const { workers } = executors
   const { queueDepthMax, unknownDepthMax } = SCHEDULER
-  const taskMs = Math.max(...jobs.map(({ spec }) => sessions.taskMs(spec.session)))
+  const taskMs = jobs.reduce((longest, { spec }) => Math.max(longest, sessions.taskMs(spec.session)), 0)
   const share = Math.min(Math.ceil(waiting / (workers * 4)), depthMaxFor(taskMs))
   const quick = Math.min(Math.ceil(waiting / workers), doneIn(SCHEDULER.queueMs, taskMs))
   const recalledDepth = Math.max(1, share, quick)
@@ -32,7 +32,7 @@ export function queueDepths(state: SchedulerState, jobs: readonly JobState[], wa
     wanted = recalledDepth + Math.ceil((SCHEDULER.queueRoundTrips * executors.roundTripMs) / taskMs)
   // Tasks with scattered input go in batches, so queues are refilled only when one runs low.
   const isScattered = (job: JobState): boolean =>
-    job.pendingEstimate(outputs, stage => scatteredHolders(state, job, stage) > 0) > 0
+    job.pendingEstimate(outputs, stage => scatteredInput(state, job, stage) !== undefined) > 0
   if (executors.hasCapacity(recalledDepth) && jobs.some(isScattered))
     wanted = Math.max(wanted, unknownDepthMax)
   const evenShare = Math.ceil((waiting + executors.running) / workers)

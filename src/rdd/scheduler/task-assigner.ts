@@ -22,6 +22,13 @@ interface Queue {
   waiting?: Iterator<PendingTask>
   /** Visited tasks whose preferred executors are full. */
   nonLocal: PendingTask[]
+  /** For each stage with few readers, those that get a batch in this round. */
+  refills: ReadonlyMap<Stage, Refill>
+}
+
+interface Refill {
+  peers: string[]
+  depth: number
 }
 
 interface Round extends QueueDepths {
@@ -105,7 +112,12 @@ export class TaskAssigner {
     // Jobs that wait for a single GPU all run zero tasks, so the tie is broken round-robin.
     let open = jobs
       .toSorted((a, b) => a.resourceTurn - b.resourceTurn)
-      .map((job): Queue => ({ job, program: round.programs.get(programOf(job))!, nonLocal: [] }))
+      .map((job): Queue => ({
+        job,
+        program: round.programs.get(programOf(job))!,
+        nonLocal: [],
+        refills: this.#refillsOf(job),
+      }))
     let left = round.tasksMax ?? Infinity
     while (open.length > 0 && left > 0 && this.#hasCapacity(round)) {
       const queue = open.reduce((least, other) => (goesBefore(other, least) ? other : least))
@@ -123,6 +135,30 @@ export class TaskAssigner {
     }
   }
 
+  /** A reader gets tasks only when it runs low, since each batch costs a request to every holder. */
+  #refillsOf(job: JobState): Map<Stage, Refill> {
+    const { executors, readers } = this.#ports
+    const refills = new Map<Stage, Refill>()
+    for (const [stage, limit] of readers.get(job) ?? []) {
+      const depth = limit.depth(executors)
+      const lowDepth = Math.min(SCHEDULER.readerRefillDepth, Math.floor(depth / 4))
+      const peers: string[] = []
+      // Other tasks must not keep the stage from starting. Executors share their workers between programs.
+      let otherLoad = Infinity
+      for (const peer of limit.peers) {
+        const { running, workers } = executors.get(peer)!
+        let own = 0
+        for (const { jobId, id } of running.values())
+          if (jobId === job.spec.jobId && id.stage === stage.id) own += 1
+        if (own > workers * lowDepth) continue
+        peers.push(peer)
+        otherLoad = Math.min(otherLoad, (running.size - own) / workers)
+      }
+      refills.set(stage, { peers, depth: depth + otherLoad })
+    }
+    return refills
+  }
+
   #hasCapacity({ only, cachedDepth }: Round): boolean {
     const { executors } = this.#ports
     // An avoided executor counts, since it may be the only one with a task's resources.
@@ -137,15 +173,20 @@ export class TaskAssigner {
     { only, depth, cachedDepth, recalledDepth, nowMs }: Round,
   ): (PendingTask & { peer: string }) | undefined {
     const { executors, outputs, waitsForCache } = this.#ports
-    const { job, nonLocal } = queue
+    const { job, nonLocal, refills } = queue
     const suited = (stage: Stage): ((peer: string) => boolean) =>
       slowPeerFilter(this.#ports, { job, stage, nowMs })
-    const anyPeer = ({ stage, task }: PendingTask): string | undefined =>
-      only === undefined
+    const anyPeer = ({ stage, task }: PendingTask): string | undefined => {
+      const refill = refills.get(stage)
+      if (refill !== undefined) return executors.leastLoadedOf(refill.peers, task, refill.depth)
+      return only === undefined
         ? executors.leastLoaded(task, depth, suited(stage))
         : executors.leastLoadedOf([only].filter(suited(stage)), task, depth)
+    }
     // Avoids scanning a whole stage when only peers that it may not use have capacity.
     const isOpen = (stage: Stage): boolean => {
+      const refill = refills.get(stage)
+      if (refill !== undefined) return refill.peers.some(peer => loadOf(executors.get(peer)!) < refill.depth)
       if (!executors.hasFree(stage.resources, depth)) return false
       const avoided = executors.avoidedFor(stage.resources)
       if (!job.runsAnywhere(stage))

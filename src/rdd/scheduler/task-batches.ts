@@ -3,7 +3,7 @@ import type { JobState, PendingTask } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
-import { scatteredHolders } from './scattered-input.ts'
+import { scatteredInput } from './scattered-input.ts'
 
 type Batch = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
@@ -50,8 +50,10 @@ export class TaskBatches {
       ({ shuffle, peers }) =>
         (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
     )
-    const isScattered = scatteredHolders(this.#state, job, stage) > 0
+    const isScattered = scatteredInput(this.#state, job, stage) !== undefined
     if (shuffles.length > 0 && (hasHighLatency || hasSmallInputs || isScattered)) batch.prefetches = true
+    const limit = this.#state.readers.get(job)?.get(stage)
+    if (limit !== undefined) batch.fewReaders = { awaitsInput: !limit.hasInput }
     return batch
   }
 

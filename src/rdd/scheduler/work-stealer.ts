@@ -124,8 +124,13 @@ export class WorkStealer {
         const stage = job.spec.stages[id.stage]!
         const { startedMs } = task.attempts.get(attemptKey(id))!
         if (nowMs - startedMs < refetchMs(this.#state, job, stage)) continue
+        const limit = this.#state.readers.get(job)?.get(stage)
+        if (limit?.peers.has(executor.peer) === true && !limit.isBehind(executor)) continue
         const isFast = slowPeerFilter(this.#state, { job, stage, nowMs })
-        if (executors.leastLoaded(task, 1, isFast) === undefined) continue
+        const idle = limit
+          ? executors.leastLoadedOf([...limit.peers], task, 1)
+          : executors.leastLoaded(task, 1, isFast)
+        if (idle === undefined) continue
       }
       const ids = idsOf.get(jobId)
       if (ids === undefined) idsOf.set(jobId, [id])

@@ -19,11 +19,11 @@ const COMPRESS_BYTES_MIN = 8 * 1024
 
 /**
  * Builds the reply of `ShuffleExchange` to a request for buckets: as many of the requested reduce partitions as fit
- * into an inline body, or else a stream of the first.
+ * into an inline body or the requested size, or else a stream of the first.
  * @param onProgress Reading thousands of files may take longer than the caller waits for the head.
  */
 export async function bucketReply(
-  { reduce, also = [], offset = 0, mayPack = false }: BucketRequest,
+  { reduce, also = [], replyBytes = 0, offset = 0, mayPack = false }: BucketRequest,
   bucketsOf: (reduce: number) => StoredBuckets,
   packer: PiecePacker,
   onProgress: () => void,
@@ -31,10 +31,10 @@ export async function bucketReply(
   const first = bucketsOf(reduce)
   const partitions = [first]
   let { sizeBytes, framedBytes } = first
-  const isWhole = offset === 0 && framedBytes <= EXECUTOR.wholeReplyBytesMax
-  for (const other of isWhole ? also : []) {
+  const bytesMax = Math.max(EXECUTOR.wholeReplyBytesMax, Math.min(replyBytes, SHUFFLE.replyBytesMax))
+  for (const other of offset === 0 ? also : []) {
     const buckets = bucketsOf(other)
-    if (framedBytes + buckets.framedBytes > EXECUTOR.wholeReplyBytesMax) break
+    if (framedBytes + buckets.framedBytes > bytesMax) break
     partitions.push(buckets)
     sizeBytes += buckets.sizeBytes
     framedBytes += buckets.framedBytes
@@ -50,6 +50,7 @@ export async function bucketReply(
     const body = isAhead ? bodyOf(...(await Array.fromAsync(pieces))) : pieces
     return { head: { ...head, inPieces: true }, body }
   }
+  const isWhole = offset === 0 && framedBytes <= EXECUTOR.wholeReplyBytesMax
   if (!isWhole) return { head, body: sentFrom(offset, framed(partitions, framedBytes)) }
   return { head, body: bodyOf(await collect(framed(partitions, framedBytes, onProgress), Infinity)) }
 }

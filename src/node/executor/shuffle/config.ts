@@ -6,7 +6,9 @@ export const SHUFFLE = {
   firstContactsMax: 8,
   /** Reduce partitions in one request. */
   requestPartitionsMax: 64,
-  /** The fraction of an inline reply that the partitions of a request are expected to fill. */
+  /** The largest reply with several partitions, for a stage with few readers. Otherwise they must fit into an inline one. */
+  replyBytesMax: 512 * 1024,
+  /** The fraction of a reply that the partitions of a request are expected to fill. */
   replyFill: 0.8,
   /** Retries without progress of a fetch that may have failed from overload. Then it fails with FETCH_FAILED. */
   retriesMax: 4,

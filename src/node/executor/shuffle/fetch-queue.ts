@@ -19,6 +19,8 @@ export interface FetchSource {
   readonly maps: number[]
   /** The estimated size of a partition. Each reply corrects it. */
   expectedBytes: number
+  /** The size of a reply with several partitions. @default what fits into an inline reply */
+  replyBytes?: number
   /** By partition: the prefetches that no task has taken. */
   readonly prefetches: Map<number, Fetch>
   /** The fetches that are not yet requested. */
@@ -42,7 +44,7 @@ interface Reader {
 
 /**
  * Batches and paces the requests of `ShuffleExchange` for remote map outputs. A request carries as many queued reduce
- * partitions as fit into an inline reply. Running tasks go first and never wait for memory. Queued tasks prefetch
+ * partitions as fit into one reply. Running tasks go first and never wait for memory. Queued tasks prefetch
  * within a budget, except for large partitions: these are bound by bandwidth, and an unread body would hold credit.
  *
  * The queues are bounded by the tasks that the leader assigns to this executor.
@@ -55,6 +57,8 @@ export class FetchQueue {
   /** Prefetched bytes, and reservations for the replies that will bring more. */
   #heldBytes = 0
   #isScheduled = false
+  #requests = 0
+  #fetched: PromiseWithResolvers<void> | undefined
 
   constructor(ports: FetchQueuePorts) {
     this.#ports = ports
@@ -62,6 +66,11 @@ export class FetchQueue {
 
   get heldBytes(): number {
     return this.#heldBytes
+  }
+
+  /** Resolves when no request is under way. Further prefetches may be waiting for memory. */
+  async whenFetched(): Promise<void> {
+    if (this.#isBusy) await (this.#fetched ??= Promise.withResolvers()).promise
   }
 
   /** @returns A handle that drops the prefetches which no task has taken. */
@@ -119,7 +128,7 @@ export class FetchQueue {
 
   /** Deferred, so that the tasks of one batch share their requests. */
   #schedule(): void {
-    if (this.#isScheduled || this.#awaited.size + this.#ahead.size === 0) return
+    if (this.#isScheduled || this.#awaited.size + this.#ahead.size === 0) return this.#notifyIfFetched()
     this.#isScheduled = true
     void Promise.resolve().then(() => {
       this.#isScheduled = false
@@ -129,7 +138,18 @@ export class FetchQueue {
       }
       for (const fetch of this.#ahead)
         if (!this.#fits(roomFor(fetch.source)) || !this.#tryRequest(fetch)) break
+      this.#notifyIfFetched()
     })
+  }
+
+  get #isBusy(): boolean {
+    return this.#isScheduled || this.#requests > 0
+  }
+
+  #notifyIfFetched(): void {
+    if (this.#isBusy) return
+    this.#fetched?.resolve()
+    this.#fetched = undefined
   }
 
   /** False while too many other holders are being dialled. */
@@ -139,7 +159,7 @@ export class FetchQueue {
       if (this.#firstContacts.size >= SHUFFLE.firstContactsMax) return false
       this.#firstContacts.add(source.peer)
     }
-    const fitting = (SHUFFLE.replyFill * EXECUTOR.wholeReplyBytesMax) / source.expectedBytes
+    const fitting = (SHUFFLE.replyFill * replyBytesOf(source)) / source.expectedBytes
     const count = this.#fits(roomFor(source)) ? Math.min(fitting, SHUFFLE.requestPartitionsMax) : 1
     const batch: [Fetch, ...Fetch[]] = [first]
     this.#dequeue(first)
@@ -158,9 +178,11 @@ export class FetchQueue {
     const { peer, shuffle, maps } = source
     let reservedBytes = batch.some(isPrefetch) ? roomFor(source) : 0
     this.#heldBytes += reservedBytes
+    this.#requests += 1
     try {
       const request: BucketRequest = { shuffle, reduce, maps }
       if (others.length > 0) request.also = others.map(other => other.reduce)
+      if (others.length > 0 && source.replyBytes !== undefined) request.replyBytes = source.replyBytes
       const reply = await this.#ports.ask(peer, request)
       if (this.#firstContacts.delete(peer)) this.#schedule()
       const { sizeBytes, sizes } = reply.head
@@ -186,6 +208,7 @@ export class FetchQueue {
       for (const fetch of batch) this.#fail(fetch, error)
     } finally {
       this.#heldBytes -= reservedBytes
+      this.#requests -= 1
       this.#schedule()
     }
   }
@@ -214,6 +237,19 @@ export class FetchQueue {
   }
 }
 
+/**
+ * Lets the replies of these sources be streamed, which costs a round trip but saves requests. One reply of each takes at
+ * most half of the budget, so the next ones can be fetched while they are read.
+ */
+export function enlargeReplies(sources: ReadonlySet<FetchSource>): void {
+  const bytes = Math.min(Math.floor(EXECUTOR.prefetchedBytesMax / 2 / sources.size), SHUFFLE.replyBytesMax)
+  if (bytes > EXECUTOR.wholeReplyBytesMax) for (const source of sources) source.replyBytes = bytes
+}
+
+function replyBytesOf({ replyBytes }: FetchSource): number {
+  return replyBytes ?? EXECUTOR.wholeReplyBytesMax
+}
+
 function isPrefetch(fetch: Fetch): boolean {
   return fetch.source.prefetches.get(fetch.reduce) === fetch
 }
@@ -223,9 +259,9 @@ function isWanted(fetch: Fetch): boolean {
 }
 
 /** The memory to reserve for a reply. */
-function roomFor({ expectedBytes }: FetchSource): number {
-  const inlineBytes = EXECUTOR.wholeReplyBytesMax + SHUFFLE.requestPartitionsMax * OVERHEAD_BYTES
-  return Math.max(inlineBytes, Math.min(Math.ceil(expectedBytes), EXECUTOR.prefetchBytesMax))
+function roomFor(source: FetchSource): number {
+  const batchBytes = replyBytesOf(source) + SHUFFLE.requestPartitionsMax * OVERHEAD_BYTES
+  return Math.max(batchBytes, Math.min(Math.ceil(source.expectedBytes), EXECUTOR.prefetchBytesMax))
 }
 
 async function readWhole({ body }: BucketReply, batch: readonly Fetch[]): Promise<Uint8Array> {

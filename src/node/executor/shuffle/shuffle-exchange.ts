@@ -23,7 +23,7 @@ import {
   type BucketRequest,
 } from './bucket-stream.ts'
 import { SHUFFLE } from './config.ts'
-import { FetchQueue, type FetchSource } from './fetch-queue.ts'
+import { enlargeReplies, FetchQueue, type FetchSource } from './fetch-queue.ts'
 import type { OutputStore } from './output-store.ts'
 import { PiecePacker, unpackPieces } from './packed-pieces.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
@@ -84,14 +84,22 @@ export class ShuffleExchange {
   }
 
   /** Prefetches the remote buckets of a queued task. @returns A handle that drops those left unread. */
-  prefetch(buckets: readonly { locations: ShuffleLocations; reduce: number }[]): Disposable {
-    return this.#queue.prefetch(
-      buckets.flatMap(({ locations, reduce }) =>
-        rotated(holdersOf(locations.peers).list, this.#rotation)
-          .filter(({ peer }) => peer !== this.#transport.self)
-          .map(({ peer, maps }) => ({ source: this.#sourceOf(locations, peer, maps), reduce })),
-      ),
+  prefetch(
+    buckets: readonly { locations: ShuffleLocations; reduce: number }[],
+    { hasFewReaders = false } = {},
+  ): Disposable {
+    const partitions = buckets.flatMap(({ locations, reduce }) =>
+      rotated(holdersOf(locations.peers).list, this.#rotation)
+        .filter(({ peer }) => peer !== this.#transport.self)
+        .map(({ peer, maps }) => ({ source: this.#sourceOf(locations, peer, maps), reduce })),
     )
+    if (hasFewReaders) enlargeReplies(new Set(partitions.map(({ source }) => source)))
+    return this.#queue.prefetch(partitions)
+  }
+
+  /** Resolves when no request for buckets is under way. */
+  whenFetched(): Promise<void> {
+    return this.#queue.whenFetched()
   }
 
   /** One bucket of each map output, in map order, wherever they are. @param only Restricts the map outputs. */

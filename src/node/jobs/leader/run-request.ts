@@ -43,6 +43,7 @@ export function runRequest(
     stage: { ...stage, partitions: [] },
     shuffles: effect.shuffles.map(locations => job.locations.pack(effect.peer, locations)),
     tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, { cache, isFirst }) : tasks,
+    ...(effect.fewReaders === undefined ? {} : { fewReaders: effect.fewReaders }),
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
     ...(runtimeEnv === undefined ? {} : { runtimeEnv }),

@@ -98,6 +98,8 @@ export class SchedulerBackend {
         request.writesFormerShuffles = true
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
       job.locations.acknowledge(peer, request.shuffles)
+      if (effect.fewReaders?.awaitsInput === true)
+        this.#ports.step([{ type: 'input-fetched', jobId, stage: effect.stage.id }])
     } catch (error) {
       log.warn({ peer, jobId, error: toWire(error) }, 'could not send tasks to an executor')
       if (hasCode(error, 'PACKAGE_MISSING')) {

@@ -1,7 +1,9 @@
+import type { Stage } from '../../plan/task.ts'
 import type { ExecutorCapacity } from './executor-capacity.ts'
 import type { JobState } from './job-state.ts'
 import type { LinkRates } from './link-rates.ts'
 import type { MapOutputTracker } from './map-output-tracker.ts'
+import type { ReaderLimit } from './reader-limit.ts'
 import type { SchedulerEffect } from '../scheduler-types.ts'
 import type { SessionLeases } from './session-leases.ts'
 import type { Attempt } from './task-state.ts'
@@ -16,6 +18,8 @@ export interface SchedulerState {
   readonly executors: ExecutorCapacity
   readonly outputs: MapOutputTracker
   readonly rates: LinkRates
+  /** The due stages whose tasks go to few executors. */
+  readonly readers: Map<JobState, Map<Stage, ReaderLimit>>
   readonly sessions: SessionLeases
   /** Adds to the effects of this step. */
   readonly emit: (effect: SchedulerEffect) => void

@@ -84,6 +84,20 @@ test('partitions that would not fit into one inline reply are requested in paral
   expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1', '2,3', '4'])
 })
 
+test('whenFetched waits for the last reply, also of a request that had to wait for a dial', async () => {
+  await queue.whenFetched()
+  isConnected = false
+  for (const peer of range(SHUFFLE.firstContactsMax + 1)) prefetch(sourceOf(peer), [0])
+  let isFetched = false
+  void queue.whenFetched().then(() => (isFetched = true))
+  await turn()
+  for (const each of asked) if (asked.indexOf(each) < SHUFFLE.firstContactsMax) await answer(each)
+  expect(isFetched).toBe(false)
+  asked.at(-1)!.reject(new Error('gone'))
+  await turn()
+  expect(isFetched).toBe(true)
+})
+
 test('requests to unconnected peers are throttled, and a running task has priority', async () => {
   isConnected = false
   for (const peer of range(63)) prefetch(sourceOf(peer), [0])

@@ -370,6 +370,51 @@ test.each([
   expect(asked).toEqual(offsets)
 })
 
+test.for([
+  { holder: 'of this version', isOld: false, host: 'one', requestsMax: 1 },
+  { holder: 'on another host', isOld: false, host: 'two', requestsMax: 1 },
+  { holder: 'of 0.8.0', isOld: true, host: 'one', requestsMax: 16 },
+])(
+  'one of few readers gets the buckets of 16 tasks from a holder $holder',
+  async ({ isOld, host, requestsMax }) => {
+    hosts('one', host)
+    const buckets = Array.from({ length: 16 }, (_, reduce) =>
+      encodeRows(Array.from({ length: 600 }, (_, i) => [`key ${reduce}`, `some text of row ${i}`])),
+    )
+    const bytes = Buffer.concat(buckets)
+    const offsets = [0]
+    for (const { length } of buckets) offsets.push(offsets.at(-1)! + length)
+    const store = new OutputStore({ directory: `${folder.path}/many`, memoryBytesMax: 1e9, peer: there.self })
+    await store.open()
+    const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
+    await store.sealMapOutput(
+      { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, offsets, checksum: crc32(bytes) },
+      bytes,
+    )
+    const server = new ShuffleExchange(there, store, () => false)
+    let requests = 0
+    there.handle(fetchBuckets, ({ head: { replyBytes, ...former } }) => {
+      requests += 1
+      return server.serve(isOld ? former : { ...former, replyBytes })
+    })
+    const client = await exchange(here)
+    const locations = { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 }
+    using _ = client.prefetch(
+      buckets.map((_, reduce) => ({ locations, reduce })),
+      { hasFewReaders: true },
+    )
+    await client.whenFetched()
+    const prefetches = requests
+    for (const [reduce, bucket] of buckets.entries()) {
+      const pieces = await gather(client.fetch(locations, reduce, new AbortController().signal))
+      expect(Buffer.concat(pieces.map(piece => piece.bytes)).equals(bucket)).toBe(true)
+    }
+    expect(bytes.length).toBeGreaterThan(2 * CHANNEL_LIMITS.inlineBodyBytesMax)
+    expect(requests).toBe(prefetches)
+    expect(requests).toBeLessThanOrEqual(requestsMax)
+  },
+)
+
 test('a cancelled task does not wait for a holder', async () => {
   const task = new AbortController()
   there.handle(fetchBuckets, () => new Promise(() => task.abort(new Error('cancelled'))))
