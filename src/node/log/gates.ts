@@ -35,7 +35,7 @@ export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => module
 /** A peer of 0.8.0 cannot list a query that has no job, so small queries are jobs until then. */
 export const QUERIES_WITHOUT_JOBS: Gate = { since: 8, entry: 'queries' }
 
-/** A peer of 0.8.0 reads a function's rows only from stored files, so SQL stores them until then. */
+/** A peer of 0.8.0 cannot tell two copies of a pinned partition apart, so SQL stores an RDD's rows with replicas until then. */
 export const UNREPLICATED_ROWS: Gate = { since: 8 }
 
 /** A peer of 0.8.0 applies no batch of changes, so clients send each change alone until then. */

@@ -87,7 +87,8 @@ export class FewReaders {
     const { size } = limit.peers
     limit.choose(
       executors,
-      ({ peer, workers }) => workers > 0 && !executors.avoided.has(peer) && !rates.ofSlow(peer, nowMs),
+      ({ peer, workers, isSlow }) =>
+        workers > 0 && !isSlow && !executors.avoided.has(peer) && !rates.ofSlow(peer, nowMs),
     )
     const isKept =
       !limit.hasFailure &&
