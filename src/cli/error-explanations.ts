@@ -287,8 +287,8 @@ export const ERROR_EXPLANATIONS: Readonly<Record<ErrorCode, ErrorExplanation>> =
     'Check the elements in flight that the message names, or use smaller partitions or a longer timeout.',
   ),
   TASK_NONDETERMINISTIC: explain(
-    'A lost map output was recomputed with different content, after results had been derived from the original. Usually a function uses random numbers or the time. A query of 0.8.0 may also end so when the last peer of that release stops. Or a persisted RDD or query had to be computed again, and would have given other rows.',
-    'Make the functions deterministic, or call `checkpoint()` before the shuffle. For a persisted RDD or query, do what the message says.',
+    'A lost map output was recomputed with different content, after results had been derived from the original. Usually a function uses random numbers or the time. A query of 0.8.0 may also end so when the last peer of that release stops. Or a persisted RDD or query, or the RDD that a query reads, had to be computed again, and would have given other rows.',
+    'Make the functions deterministic, or call `checkpoint()` before the shuffle. For rows that were computed again, do what the message says.',
     'Yes.',
   ),
   TASK_POISON: explain(

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ShoalError } from '../../base/errors.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { isLossOfCopy, isRepeatable } from '../../rdd/dataset/pinned-copy.ts'
 import { runsUserCode } from '../../rdd/lineage/user-code.ts'
@@ -7,7 +9,8 @@ import { NamedResult } from './named-result.ts'
 import type { PendingDatasets } from './pending-datasets.ts'
 import type { ActionContext, ComputedSource, DatasetShape } from './query-engine.ts'
 import { givenType } from './schema-merging.ts'
-import { freeUnreachableResults } from './stored-results.ts'
+import type { Restartable } from '../planner/steps/step-runner.ts'
+import { freeUnreachableResults, type Pinning } from './stored-results.ts'
 import { hasNoRows, noColumns, typedRows, typedSource, warnOfJson, type Naming } from './typed-source.ts'
 import { withAmbiguities } from './ambiguous-columns.ts'
 import { implicitColumns } from '../../rdd/lineage/implicit-columns.ts'
@@ -29,8 +32,8 @@ interface Encoded {
   source: ComputedSource | undefined
   /** The JSON columns that the user has yet to be warned of. */
   unreported: string[]
-  /** The rows have no replicas until `source` is stored. */
-  isPinned: boolean
+  /** Set if the rows have no replicas until `source` is stored. `reader` is the action that has pinned them. */
+  pinning: (Pinning & { reader: Restartable | undefined }) | undefined
 }
 
 interface EncodedRows {
@@ -97,21 +100,37 @@ function lazilyEncoded(
       dataset,
       content,
       isShared ? { ...options, mayUse: undefined } : options,
-      pins,
+      pins ? { reader: restartable } : undefined,
     )
   }
   const first = new Lazy(compute)
   const replicated = new Lazy(async (options: Options) => {
     const encoded = await first.get({ ...options, mayPin: false })
     try {
-      if (encoded.isPinned) await encoded.source?.store({ runsJobs: true, options })
+      if (encoded.pinning) await encoded.source?.store({ runsJobs: true, options })
       return encoded
     } catch (error) {
       if (!isLossOfCopy(error)) throw error
-      return await compute({ ...options, mayPin: false })
     }
+    const { checksums, reader } = encoded.pinning ?? {}
+    if (checksums === undefined || reader?.hasFailed === true)
+      return await compute({ ...options, mayPin: false })
+    // The caller has an answer from the lost rows. A second pinned copy has the checksums to compare.
+    const again = await compute({ ...options, mayPin: true })
+    await again.source?.store({ runsJobs: true, options })
+    if (!isDeepStrictEqual(again.pinning?.checksums, checksums)) throw otherRows(naming)
+    return again
   })
   return eitherOf(first, replicated)
+}
+
+function otherRows({ subject }: Naming): ShoalError {
+  return new ShoalError(
+    'TASK_NONDETERMINISTIC',
+    {},
+    `the rows of ${subject} were lost with a peer after the query's first action, and its functions now give other rows. ` +
+      'To keep the rows for several actions, register the RDD with registerTable()',
+  )
 }
 
 /** Its scope has only these two, which release the RDD once the rows have replicas. */
@@ -122,7 +141,7 @@ function eitherOf(
   return {
     async get(options, mayPin) {
       const encoded = mayPin ? await first.get({ ...options, mayPin }) : undefined
-      return encoded?.isPinned === true ? encoded : await replicated.get(options)
+      return encoded?.pinning ? encoded : await replicated.get(options)
     },
   }
 }
@@ -133,15 +152,15 @@ async function encode(
   dataset: Dataset,
   schema: SchemaOptions,
   options: Options,
-  pins = false,
+  pinning?: Encoded['pinning'],
 ): Promise<Encoded> {
-  using rows = await typedRows(naming, dataset, schema, options, pins)
+  using rows = await typedRows(naming, dataset, schema, options, pinning)
   const { asJson, onlyNull, isInferred } = rows
   const hasColumns = Object.keys(rows.types).length > 0
   const isUnknown = (rows.isPartial || !hasColumns) && (await hasNoRows(rows, options))
-  const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options, pins)
+  const source = isUnknown && !hasColumns ? undefined : await typedSource(naming, rows, options, pinning)
   // The stored result takes over from the cache, whether or not a query goes on to run.
-  if (rows.isCached && !pins) await source?.relation({ runsJobs: true, options })
+  if (rows.isCached && !pinning) await source?.relation({ runsJobs: true, options })
   const implicit = isInferred ? implicitColumns(dataset.lineage) : []
   const given = ((await source?.columns()) ?? []).map(column => ({
     name: column.name,
@@ -159,7 +178,7 @@ async function encode(
       ...(isCsvReader && textReader(naming, dataset, schema)),
     },
     unreported: [...rows.mixed],
-    isPinned: pins,
+    pinning,
   }
 }
 

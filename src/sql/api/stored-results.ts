@@ -78,13 +78,20 @@ export function discardWith(environment: DatasetEnvironment, owner: object, path
   releaseWith(environment, owner, { path })
 }
 
+/** The checksums of a pinned copy's partitions, which are set when it is made. */
+export interface Pinning {
+  checksums?: readonly (number | null)[] | undefined
+}
+
 /** Computes a dataset into a pinned copy, which stays until the returned lineage is unreachable. */
 export async function pinResult<Summary>(
+  pinning: Pinning,
   dataset: Dataset,
   options: ActionContext['options'],
   summaries?: Summaries<Summary>,
 ): Promise<Lineage> {
   const { copy, plan } = await pinnedCopy(dataset, 'sql', options, summaries)
+  pinning.checksums = copy.checksums
   const { connection } = dataset.environment
   connection.tablesOfResults.set(copy.fingerprint, tablesReadBy(connection, plan.nodes))
   releaseWith(dataset.environment, copy.marks, { fingerprint: copy.fingerprint })

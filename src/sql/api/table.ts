@@ -497,10 +497,11 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   /** Runs an action that returns all its rows at once. If it loses rows that had no replicas, it starts over with replicas. */
   async #restarting<T>(run: (restartable?: Restartable) => Promise<T>): Promise<T> {
-    const restartable = { tables: new Set(this.#datasets.splice(0)), hasPinned: false }
+    const restartable = { tables: new Set(this.#datasets.splice(0)), hasPinned: false, hasFailed: false }
     try {
       return await run(this.#isHeld || restartable.tables.size === 0 ? undefined : restartable)
     } catch (error) {
+      restartable.hasFailed = true
       if (!restartable.hasPinned || !isLossOfCopy(error)) throw error
       return await run()
     }

@@ -26,7 +26,7 @@ import {
   type Pin,
 } from '../../rdd/dataset/inferred-columns.ts'
 import { TUNING } from '../planner/steps/tuning.ts'
-import { pinResult, storeResult } from './stored-results.ts'
+import { pinResult, storeResult, type Pinning } from './stored-results.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
 
 /** Datasets of objects on their way into a query or a table. */
@@ -61,13 +61,13 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   markedTexts?: RowSchema['markedTexts']
 }
 
-/** Finds the types that are not declared, which may run jobs. @param pins Rows that it computes get a pinned copy. */
+/** Finds the types that are not declared, which may run jobs. @param pinning Rows that it computes get a pinned copy. */
 export async function typedRows(
   { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
   { destination, storedColumns, storesAsIs = () => operator !== 'sql', ...options }: ActionContext['options'],
-  pins = false,
+  pinning?: Pinning,
 ): Promise<TypedRows> {
   const { columns, types: declared, nested } = schema
   const { dataset, inference: asked } = await withRowTypes(given, operator, {
@@ -96,9 +96,9 @@ export async function typedRows(
   const inferring = {
     format: 'parquet',
     inference,
-    ...(pins && { encoding: { codec: 'UNCOMPRESSED' } as const }),
+    ...(pinning && { encoding: { codec: 'UNCOMPRESSED' } as const }),
   } as const
-  const pin: Pin | undefined = pins ? (rows, summaries) => pinResult(rows, options, summaries) : undefined
+  const pin: Pin | undefined = pinning && ((rows, summaries) => pinResult(pinning, rows, options, summaries))
   const { seen: found, ...rows } =
     sound ?? (await inferColumns(dataset, operator, inferring, { ...options, pin }))
   using stack = new DisposableStack()
@@ -165,7 +165,7 @@ export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
 
 /**
  * Wraps typed rows as a table. The tasks that compute them encode them as Parquet.
- * @param pins Rows that may change get a pinned copy, instead of replicas.
+ * @param pinning Rows that may change get a pinned copy, instead of replicas.
  */
 export async function typedSource(
   { operator, subject }: Naming,
@@ -185,7 +185,7 @@ export async function typedSource(
     storesAsIs: _asIs,
     ...options
   }: ActionContext['options'],
-  pins = false,
+  pinning?: Pinning,
 ): Promise<DatasetSource> {
   const names = Object.keys(types)
   if (names.length === 0) throw noColumns({ subject })
@@ -207,15 +207,15 @@ export async function typedSource(
   const mayChange = runsUserCode(dataset.lineage) || nodes.some(({ op }) => op === 'fragment')
   const { datasetSource } = await import('./query-engine.ts')
   const files = steps(dataset.lineage, 'sql', [{ op: 'stream', fn }])
-  const isEncoded = pins && isCached && columnBytes.size > 0
+  const isEncoded = pinning !== undefined && isCached && columnBytes.size > 0
   return datasetSource(
-    pins && mayChange ? pinnedWhenRead({ lineage: files, environment }) : files,
+    pinning && mayChange ? pinnedWhenRead(pinning, { lineage: files, environment }) : files,
     types,
     nodes.at(-1)!.partitions,
     {
       environment,
       store: storeResult.bind(undefined, environment),
-      mayChange: mayChange && !pins,
+      mayChange: mayChange && !pinning,
       count,
       omitted,
       encodedBytes: isEncoded ? columnBytes.values().reduce((sum, bytes) => sum + bytes, 0) : undefined,
@@ -223,8 +223,8 @@ export async function typedSource(
   )
 }
 
-function pinnedWhenRead(dataset: Dataset): Lineage {
-  const copy = new Lazy((options: ActionContext['options']) => pinResult(dataset, options))
+function pinnedWhenRead(pinning: Pinning, dataset: Dataset): Lineage {
+  const copy = new Lazy((options: ActionContext['options']) => pinResult(pinning, dataset, options))
   return deferred([], 'sql', async ({ runsJobs, options }) =>
     runsJobs ? await copy.get(options) : dataset.lineage,
   )

@@ -193,17 +193,29 @@ describe('a query over random rows without replicas', () => {
     await cluster().heal()
   })
 
-  test('is computed anew for a later action if its holder has died', async () => {
+  test('is refused in a later action if its holder has died, unlike the same rows or registered ones', async () => {
     const [dying, attached] = await cluster().followers()
     await using run = await setUp(attached)
-    const query = run.mesh.sql(SUM, { tables: { t: onAllPeers(run.mesh, run.folder) } })
-    const first = await query.first()
+    const { mesh, folder } = run
+    const fixed = (name: string) => onAllPeers(mesh, folder, name).map(({ id }) => ({ id, r: id / MANY }))
+    const columns = { id: 'BIGINT', r: 'DOUBLE' } as const
+    mesh.registerTable('t', onAllPeers(mesh, folder, 'registered'))
+    const queries = [
+      mesh.sql(SUM, { tables: { t: fixed('inferred') } }),
+      mesh.sql(SUM, { tables: { t: { rows: fixed('declared'), columns } } }),
+      mesh.sql(SUM),
+    ]
+    const random = mesh.sql(SUM, { tables: { t: onAllPeers(mesh, folder) } })
+    const answers = []
+    for (const query of queries) answers.push(await query.first())
+    await random.first()
     await dying!.kill()
-    const second = await query.first()
-    expect(second['n']).toBe(MANY)
-    expect(second).not.toEqual(first)
+    await expect(random.first()).rejects.toMatchObject({
+      code: 'TASK_NONDETERMINISTIC',
+      message: expect.stringContaining('registerTable'),
+    })
+    for (const [at, query] of queries.entries()) expect(await query.first()).toEqual(answers[at])
     await cluster().heal()
-    expect(await query.collect()).toEqual([second])
   })
 })
 
@@ -217,8 +229,8 @@ test('rows that do not fit in the cache get replicas', async () => {
 })
 
 /** Random rows of which each peer holds some: no task ends before all three workers have begun one. */
-function onAllPeers(mesh: Mesh, folder: string): RDD<object> {
-  const begun = join(folder, 'workers')
+function onAllPeers(mesh: Mesh, folder: string, name = 'workers') {
+  const begun = join(folder, name)
   return mesh.range(0, MANY, 1, PARTITIONS).map(id => {
     if (id % (MANY / PARTITIONS) === 0) {
       appendFileSync(begun, '.')

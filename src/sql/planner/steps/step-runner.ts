@@ -54,6 +54,8 @@ export interface Restartable {
   tables: Set<object>
   /** It reads a pinned copy of one of them. */
   hasPinned: boolean
+  /** The caller has seen nothing of those rows. */
+  hasFailed: boolean
 }
 
 export interface StepHooks {
