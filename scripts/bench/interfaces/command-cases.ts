@@ -166,7 +166,6 @@ export const COMMAND_CASES: Cases = {
   'shoal plan': shoal(files.directory, 'plan --if-peer-dies p1', 'Mesh.planIfPeerDies'),
   'shoal logs': shoal(state.logLines, 'logs -n %'),
   'shoal chaos check': shoal(state.history, 'chaos check --model register %'),
-  'shoal drain': shoal(state.addedPeer, 'drain %', 'Mesh.drain'),
   'shoal recover': on(state.stoppedPeer, (name, lab) =>
     lab.shoal('recover', '--inspect', join(MESH_DIRECTORY, name)),
   ),

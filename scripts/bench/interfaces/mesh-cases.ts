@@ -5,11 +5,12 @@ import * as the from './mesh-inputs.ts'
 
 export const MESH_CASES: Cases = {
   'Mesh.status': on(directory, (_, { mesh }) => mesh.status()),
-  'Mesh.statusOf': on(directory, (_, { mesh }) => mesh.statusOf('p1')),
+  'Mesh.statusOf': on(directory, async (_, { mesh }) => {
+    for (const { peerId } of (await mesh.status()).members.slice(0, 1)) await mesh.statusOf(peerId)
+  }),
   'Mesh.report': on(directory, (_, { mesh }) => mesh.report()),
   'Mesh.placement': on(directory, (_, { mesh }) => mesh.placement()),
   'Mesh.planIfPeerDies': on(directory, (_, { mesh }) => mesh.planIfPeerDies('p1')),
-  'Mesh.drain': on(the.addedPeer, (name, { mesh }) => mesh.drain(name)),
   'Mesh.drainStatus': on(directory, (_, { mesh }) => mesh.drainStatus('p1')),
   'Mesh.jobs': on(the.jobs, (_, { mesh }) => mesh.jobs()),
   'Mesh.jobEvents': on(the.endedJob, (id, { mesh }) => drain(mesh.jobEvents(id))),
@@ -26,4 +27,9 @@ export const MESH_CASES: Cases = {
     mesh.retryStreamFile(name, waiting),
   ),
   'Mesh.removeStream': on(the.stream, ({ name }, { mesh }) => mesh.removeStream(name)),
+}
+
+export const DRAIN_CASES: Cases = {
+  'Mesh.drain': on(the.addedPeer, (name, { mesh }) => mesh.drain(name)),
+  'shoal drain': on(the.addedPeer, (name, lab) => lab.shoal('drain', name), 'Mesh.drain'),
 }
