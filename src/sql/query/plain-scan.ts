@@ -58,8 +58,9 @@ export function plainScanOf(
   const [input, other] = step.inputs
   if (input?.name !== query.from_table.table_name || other || !('splits' in input)) return undefined
   const { relation } = input
+  const byName = Map.groupBy(relation.columns, ({ name }) => folded(name))
   const columnOf = (item: Expression): TypedColumn | undefined =>
-    relation.columns.find(({ name }) => folded(name) === folded(bareName(item) ?? '\0'))
+    byName.get(folded(bareName(item) ?? '\0'))?.[0]
   // The column of the table that each output column copies, if it is not computed.
   const origins = query.select_list.flatMap(item =>
     item.class === 'STAR' ? relation.columns : [columnOf(item)],
@@ -78,7 +79,8 @@ export function plainScanOf(
     const items = fields.flatMap(field => originOf.get(field) ?? []).map(({ name }) => column(name))
     const needed = new NeededColumns({ ...query, select_list: [...alwaysComputed, ...items] })
     const read = needed.of(query.from_table, relation)
-    const kept = step.columns.filter(({ name }) => fields.includes(name) || !originOf.get(name))
+    const wanted = new Set(fields)
+    const kept = step.columns.filter(({ name }) => wanted.has(name) || !originOf.get(name))
     return withNulls(step, from, read, kept.length > 0 ? kept : step.columns.slice(0, 1))
   }
   return {

@@ -53,6 +53,8 @@ export class CheckedScan {
   readonly files: Staged[] = []
   readonly #scan: Scan
   readonly #reading: Reading
+  /** The folded names of the files' columns. */
+  readonly #storedNames: ReadonlySet<string>
   readonly #options: readonly string[]
   readonly #columns: readonly TypedColumn[]
   readonly #values: ReadonlyMap<string, string> | undefined
@@ -73,6 +75,7 @@ export class CheckedScan {
     this.#values = values
     this.#scan = scan
     this.#reading = reading
+    this.#storedNames = new Set(reading.names.map(folded))
     this.#options = options
     this.#columns = columns
     const used = new Set(columns.map(({ name }) => folded(name)))
@@ -217,7 +220,7 @@ export class CheckedScan {
     if (constant >= 0) return ofFile(this.files.map(({ file }) => file.constants[constant] ?? null))
     if (name === this.#scan.rowNumber) return rowNumberIn(this.files)
     if (this.#values !== undefined) return this.#values.get(name) ?? 'NULL'
-    if (!this.#reading.names.some(each => folded(each) === folded(name))) return 'NULL'
+    if (!this.#storedNames.has(folded(name))) return 'NULL'
     const raw = identifier(name)
     if (this.#reading.instants?.includes(folded(name))) return atUtc(raw)
     if (guessedWhole.includes(name)) {
