@@ -167,7 +167,7 @@ export const COMMAND_CASES: Cases = {
   'shoal logs': shoal(state.logLines, 'logs -n %'),
   'shoal chaos check': shoal(state.history, 'chaos check --model register %'),
   'shoal recover': on(state.stoppedPeer, (name, lab) =>
-    lab.shoal('recover', '--inspect', join(MESH_DIRECTORY, name)),
+    lab.shoal('recover', '--inspect', join(MESH_DIRECTORY, 'peers', name)),
   ),
   'shoal up': shoal(state.stoppedPeer, 'up'),
   'shoal start': shoal(state.stoppedPeer, 'start %'),
