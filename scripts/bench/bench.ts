@@ -158,6 +158,7 @@ const OWN_DEFAULTS: Record<string, Partial<BenchOptions>> = {
   machines: { scales: [4], tpcdsScale: 4 },
   network: { scales: [1] },
   'plan-rows': { scales: [4] },
+  scale: { idleSeconds: 180 },
   'task-cost': { sizes: [8] },
 }
 
@@ -237,7 +238,7 @@ const program = new Command('npm run bench --')
   .option('--peer-memory <size>', 'of each peer of the everyday-* jobs in records, and in tables')
   .option(
     '--baseline-commit <commit>',
-    'what machines, network, plan-rows, regressions, starts, tables-release, task-cost and tpcds-release compare with (default: the previous release)',
+    'what machines, network, plan-rows, regressions, scale, starts, tables-release, task-cost and tpcds-release compare with (default: the previous release)',
   )
   .option(
     '--match <regex>',
@@ -275,7 +276,7 @@ const program = new Command('npm run bench --')
   )
   .option(
     '--idle-seconds <count>',
-    'of the idle loop in streams',
+    'of the idle loop in streams; before the third shuffle of scale, 180 by default',
     wholeNumber('--idle-seconds', 1, 3_600),
     60,
   )

@@ -1,3 +1,4 @@
+import { waitFor } from '../../../test/support/wait-for.ts'
 import { on, type Cases } from './case.ts'
 import { directory } from './file-inputs.ts'
 import { drain } from './lab.ts'
@@ -30,6 +31,10 @@ export const MESH_CASES: Cases = {
 }
 
 export const DRAIN_CASES: Cases = {
-  'Mesh.drain': on(the.addedPeer, (name, { mesh }) => mesh.drain(name)),
+  'Mesh.drain': on(the.addedPeer, async (name, { mesh }) => {
+    const { peerId } = await mesh.drain(name)
+    // The command waits too.
+    await waitFor('the drain', async () => (await mesh.drainStatus(peerId)).state === 'left', 600_000)
+  }),
   'shoal drain': on(the.addedPeer, (name, lab) => lab.shoal('drain', name), 'Mesh.drain'),
 }
