@@ -158,7 +158,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions actions/file-bytes appending context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write',
+        'actions/element-actions actions/file-bytes appending cache-all context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names pinned-copy rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write',
     },
     { optimizer: '*' },
     {
@@ -211,7 +211,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       pages: 'chunk-bytes leaf leaf-batches page-reader',
-      writer: 'column-writers index leaf-column row-errors row-group',
+      writer: 'column-writers hybrid-runs index leaf-column row-errors row-group',
     },
     { footer: '*' },
   ],

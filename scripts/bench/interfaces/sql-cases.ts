@@ -101,6 +101,7 @@ export const SQL_CASES: Cases = {
     ({ url, table }) => table.saveToPostgres(url, 'written'),
   ),
 
+  'Table.collect': on(overFiles, table => table.collect()),
   'Table.count': on(overFiles, table => table.count()),
   'Table.first': on(overFiles, table => table.first()),
   'Table.take': on(query, table => table.take(ALL), 'Mesh.sql'),
