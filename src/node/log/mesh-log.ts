@@ -149,7 +149,13 @@ export class MeshLog implements AsyncDisposable {
     transport.handle(proposeCommand, async ({ from, head: { position, ...head }, signal }) => {
       const { files, directories } = state.namespace.usage()
       checkNamespaceCapacity(head, files + directories, HEAP_BYTES)
-      state.version.requireAllowed(head.part, head.command.type)
+      try {
+        state.version.requireAllowed(head.part, head.command.type)
+      } catch {
+        // A restarted peer may not have replayed the version yet. Its refusal would deny a first attempt that has committed.
+        await this.readBarrier({ signal })
+        state.version.requireAllowed(head.part, head.command.type)
+      }
       if (head.part === 'gossip') this.#checkTemporaryJoin(head.command)
       const committed = await log.propose(pack(head), { signal })
       // A refused proposer gets the new entries too, as it may read its state next, such as a conflicting file.
