@@ -34,6 +34,7 @@ export {
   mayReuseObjects,
   registeredClassesOf,
 } from './syntax/closure-traits.ts'
+export { seemsVolatile, usesUnseenCode } from './syntax/volatility.ts'
 export { secondParameterOf } from './syntax/comparator.ts'
 export { checkLostChanges } from './capture/lost-changes.ts'
 export { assignsCaptured } from './state/assigns-captured.ts'

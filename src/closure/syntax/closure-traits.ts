@@ -53,7 +53,8 @@ function objectUseOf(closure: Uint8Array): ObjectUse {
   })
 }
 
-function programOf(nodes: readonly Node[]): AnyNode | undefined {
+/** The sources of all functions, as one array literal. */
+export function programOf(nodes: readonly Node[]): AnyNode | undefined {
   const sources = nodes
     .filter(node => node.kind === 'function')
     .map(({ source, form }) => (form === 'method' ? `{${source}}` : source))

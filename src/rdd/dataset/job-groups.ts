@@ -25,7 +25,7 @@ import { explainLostPart } from './stored-parts.ts'
 import { RepeatedReads } from './repeated-reads.ts'
 import { subjectOf } from './job-subjects.ts'
 import { CallWarnings } from './calls/call-warnings.ts'
-import { CopyJobs } from './calls/copy-jobs.ts'
+import { CopyJobs, hasCopies } from './calls/copy-jobs.ts'
 import { FailingJobs } from './calls/failing-jobs.ts'
 import { watchIdleWorkers } from './calls/idle-workers.ts'
 
@@ -144,11 +144,14 @@ export class JobGroups implements JobRunner {
     await checkIntegers(plan, this.#files, abort)
   }
 
-  /** Other plans pay nothing for what guards the calls. */
+  /** Other plans pay nothing for what guards calls and stored copies. */
   #runCalls(plan: Plan, options: RunOptions): AsyncIterable<PartialResult> {
-    if (!plan.nodes.some(isCalling)) return this.#runChecked(plan, options)
+    const makesCalls = plan.nodes.some(isCalling)
+    if (!makesCalls && !hasCopies(plan)) return this.#runChecked(plan, options)
     return this.copies.run(plan, options, each =>
-      this.calls.run(each, options, (...job) => this.#runChecked(...job)),
+      makesCalls
+        ? this.calls.run(each, options, (...job) => this.#runChecked(...job))
+        : this.#runChecked(each, options),
     )
   }
 

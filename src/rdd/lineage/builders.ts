@@ -64,9 +64,9 @@ export function deferred(
   label: string,
   make: (probe: Probe) => Promise<Lineage>,
   sql?: QueryText,
-  generation?: () => number,
+  table?: { generation: () => number; hold: () => void },
 ): Lineage {
-  return { op: 'deferred', ...origin(label), parents, make, generation, ...(sql !== undefined && { sql }) }
+  return { op: 'deferred', ...origin(label), parents, make, ...table, ...(sql !== undefined && { sql }) }
 }
 
 export const KEYS: LineageStep = { op: 'map', fn: builtin('pairKey') }

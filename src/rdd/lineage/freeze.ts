@@ -14,6 +14,7 @@ import {
   callsWhenRead,
   dataFingerprint,
   frozenNode,
+  isReadOnce,
   type Draft,
   type FrozenNode,
   type Snapshot,
@@ -137,7 +138,7 @@ class Freezer {
       this.#options.signal?.throwIfAborted()
       if (!this.#nodes.has(lineage)) this.#register(lineage, await this.#freeze(lineage))
       const node = this.#nodeOf(lineage)
-      if (callsWhenRead(node)) this.#nodes.set(lineage, copyIfShared(lineage, node))
+      if (isReadOnce(node)) this.#nodes.set(lineage, copyIfShared(lineage, node))
     }
     return this.#nodeOf(target)
   }
@@ -322,7 +323,8 @@ class Freezer {
       marks.made?.parents === parents ? marks.made.lineage : undefined
     const probe = this.#probe(lineage)
     const made = known() ?? (await make(probe))
-    if (probe.runsJobs) marks.made = { lineage: known() ?? made, parents }
+    const isLasting = lineage.parents.length === 0 || !this.#copies.hasRandomRows
+    if (probe.runsJobs && isLasting) marks.made = { lineage: known() ?? made, parents }
     return known() ?? made
   }
 
@@ -371,7 +373,8 @@ class Freezer {
       lineage.by.kind === 'range' &&
       lineage.marks.bounds === undefined &&
       wantedPartitions(lineage.by, [given.draft]) > 1
-    const parent = isSampled ? this.#copies.of(given, { use: undefined }) : given
+    // Bounds from other random rows are as good.
+    const parent = isSampled && callsWhenRead(given) ? this.#copies.of(given, { use: undefined }) : given
     const combine = this.#functions.ofCombine(lineage.combine, lineage.label)
     const by = await this.#partitioner(lineage.by, [parent], lineage)
     if (!samePartitioner(parent.draft.partitioner, by)) return this.#shuffle(parent, by, combine, lineage)

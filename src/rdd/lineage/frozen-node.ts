@@ -1,6 +1,12 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { pack } from '../../base/wire.ts'
-import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
+import {
+  seemsVolatile,
+  type ClosureLinks,
+  type JobModules,
+  type PackageDependency,
+  type SharedHandle,
+} from '../../closure/index.ts'
 import type { FieldStatistics } from '../plan/inputs/may-match.ts'
 import type { PlainScan } from '../plan/inputs/plain-scan.ts'
 import { isCalling } from '../plan/calls.ts'
@@ -117,6 +123,8 @@ export interface FrozenNode {
   readonly mayDropRecords: boolean
   /** Computing it runs `mapAsync`, `flatMapAsync` or `mapBatches` in the same stage. */
   readonly makesCalls: boolean
+  /** Computing it runs a function in the same stage that draws random numbers or reads the clock. */
+  readonly isVolatile: boolean
   /** See `RddMarks`. */
   readonly classes: ReadonlySet<string> | undefined
   /** For a stored copy: the fingerprint of its original, which stands for it in those of its descendants. */
@@ -150,6 +158,10 @@ export function frozenNode(
     FINGERPRINT_DIGITS,
   )
   const makesCalls = isCalling(draft) || (draft.op !== 'shuffle' && parents.some(callsWhenRead))
+  // Queries handle their volatile udfs themselves.
+  const isVolatile =
+    (draft.op !== 'shuffle' && parents.some(variesWhenRead)) ||
+    (runsUserCode && draft.op !== 'fragment' && hasVolatileCode(draft))
   return {
     draft,
     parents,
@@ -162,6 +174,7 @@ export function frozenNode(
     runsUserCode,
     mayDropRecords: 'tolerance' in draft || parents.some(parent => parent.mayDropRecords),
     makesCalls,
+    isVolatile,
     classes: marks.classes,
     owners: new Set(),
   }
@@ -180,10 +193,22 @@ export function dataFingerprint({ copyOf, fingerprint }: FrozenNode): string {
 
 /** Whether each reader of the node makes calls, because no cache or checkpoint has its rows yet. */
 export function callsWhenRead(node: FrozenNode): boolean {
-  if (!node.makesCalls || node.checkpoint !== undefined) return false
-  return !node.owners
-    .values()
-    .some(({ snapshot }) => snapshot?.node === node && snapshot.state === 'computed')
+  return node.makesCalls && !isKept(node)
+}
+
+/** Whether each reader of the node may get other rows. */
+export function variesWhenRead(node: FrozenNode): boolean {
+  return node.isVolatile && !isKept(node)
+}
+
+/** Whether the readers of the node in one action should share a stored copy. */
+export function isReadOnce(node: FrozenNode): boolean {
+  return callsWhenRead(node) || variesWhenRead(node)
+}
+
+function isKept(node: FrozenNode): boolean {
+  if (node.checkpoint !== undefined) return true
+  return node.owners.values().some(({ snapshot }) => snapshot?.node === node && snapshot.state === 'computed')
 }
 
 /** Serializes part of a node with each closure as its hash, so that equal content gives equal bytes. */
@@ -205,6 +230,12 @@ function hasUserCode(part: unknown): boolean {
   if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return false
   const isPipe = 'kind' in part && part.kind === 'builtin' && 'name' in part && part.name === 'pipe'
   return isPipe || isClosureRef(part) || Object.values(part).some(hasUserCode)
+}
+
+function hasVolatileCode(part: unknown): boolean {
+  if (part instanceof FrozenClosure) return seemsVolatile(part.bytes)
+  const hasParts = typeof part === 'object' && part !== null && !ArrayBuffer.isView(part)
+  return hasParts && Object.values(part).some(hasVolatileCode)
 }
 
 /** Memoized, because each action freezes its lineage again and slices may be large. */

@@ -208,7 +208,9 @@ export type Lineage = LineageBase &
         /** The text of the query that it plans. */
         sql?: QueryText
         /** Called by each action. A new value discards the earlier expansion. */
-        generation?: (() => number) | undefined
+        generation?: () => number
+        /** Makes all later actions read the same rows of the query. */
+        hold?: () => void
       }
   )
 

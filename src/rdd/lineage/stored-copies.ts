@@ -1,14 +1,15 @@
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
 import { storeRows, type RowUse } from '../plan/calls.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
-import { callsWhenRead, frozenNode, type FrozenNode, type RddMarks } from './frozen-node.ts'
+import { callsWhenRead, frozenNode, isReadOnce, type FrozenNode, type RddMarks } from './frozen-node.ts'
 import { ancestry, parentsOf, type Lineage, type LineageAction } from './lineage.ts'
 import { RowUses, type CapturesObjects } from './row-use.ts'
 
 /**
- * If an action reads the results of `mapAsync`, `flatMapAsync` or `mapBatches` more than once, it reads a *stored copy*: a
- * shuffle that leaves each row in its partition. Unlike a cache, a shuffle is complete before its first reader starts, so
- * two tasks never compute the same partition. A copy belongs to one action, and to the persisted RDDs that are made of it.
+ * If an action reads the results of `mapAsync`, `flatMapAsync` or `mapBatches` more than once, or those of a function that
+ * draws random numbers or reads the clock, it reads a *stored copy*: a shuffle that leaves each row in its partition. Unlike
+ * a cache, a shuffle is complete before its first reader starts, so two tasks never compute the same partition. A copy
+ * belongs to one action, and to the persisted RDDs that are made of it.
  */
 
 /** Each map output lists all partitions, so the cost of a copy grows with the square of their number. */
@@ -54,9 +55,15 @@ export function expectReads(
 /** Makes the copies while one plan is frozen. */
 export class StoredCopies {
   readonly #options: { labels?: JobLabels; sample?: boolean }
+  #hasRandomRows = false
 
   constructor(options: { labels?: JobLabels; sample?: boolean }) {
     this.#options = options
+  }
+
+  /** Whether a copy has rows that the next action draws anew, so that counts of them must not be kept. */
+  get hasRandomRows(): boolean {
+    return this.#hasRandomRows
   }
 
   /** Returns a function that gives the node for the readers of each ancestor of `target`: a copy if they are several. */
@@ -75,17 +82,18 @@ export class StoredCopies {
     }
   }
 
-  /** What the action can notice of the rows of a lineage that makes calls, once `forReadersOf` has seen it. */
+  /** What the action can notice of the rows of a lineage that is read once, after `forReadersOf` has seen it. */
   useOf(lineage: Lineage): RowUse {
     return this.#action.rowUses.of(lineage)
   }
 
-  /** The node to read more than once in place of this one: itself, unless that would repeat calls. */
+  /** The node to read more than once in place of this one: itself, unless that would repeat calls or give other rows. */
   of(node: FrozenNode, options: CopyOptions): FrozenNode {
     const { sample } = this.#options
-    if (sample === false || !callsWhenRead(node)) return node
+    if (sample === false || !isReadOnce(node)) return node
     const { partitions } = node.draft
     if (partitions === 0 || partitions > PARTITIONS_MAX) return node
+    this.#hasRandomRows ||= !callsWhenRead(node)
     return this.#action.copies.getOrInsertComputed(node.fingerprint, () => storedCopy(node, options))
   }
 

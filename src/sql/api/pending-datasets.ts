@@ -1,6 +1,6 @@
-import { ancestry, type Lineage } from '../../rdd/lineage/lineage.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { expectReads } from '../../rdd/lineage/stored-copies.ts'
-import { isCalling } from '../../rdd/plan/calls.ts'
+import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import type { JobLabels } from '../../rdd/plan/job-runner.ts'
 
 interface Pending {
@@ -13,7 +13,7 @@ interface Pending {
 const PENDING_MAX = 64
 
 /**
- * The RDDs with calls that have become tables, and that no query has computed yet. Each is computed by a job of its own,
+ * The RDDs with functions that have become tables, and that no query has computed yet. Each is computed by a job of its own,
  * before the query knows its other tables, so the first job must already store what it has in common with the others.
  */
 export class PendingDatasets {
@@ -21,7 +21,7 @@ export class PendingDatasets {
 
   /** @returns a function to call before an action computes the dataset */
   add(lineage: Lineage): (labels: JobLabels | undefined) => void {
-    if (!ancestry(lineage).some(isCalling)) return () => {}
+    if (!runsUserCode(lineage)) return () => {}
     const own: Pending = { lineage }
     const reference = new WeakRef(own)
     this.#pending.add(reference)

@@ -104,7 +104,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       (await this.#preparedQuery(probe)).rows(probe)
     super(
       environment,
-      deferred([], 'sql', rows, text, () => this.#renew()),
+      deferred([], 'sql', rows, text, { generation: () => this.#renew(), hold: () => void holdQuery(this) }),
       new Set([
         async ({ asValues, ...options }) =>
           (await this.#query.get(options)).rowTypes({ runsJobs: false, options }, asValues),

@@ -1,4 +1,5 @@
 import { orUndefined } from '../../base/fallbacks.ts'
+import { seemsVolatile, usesUnseenCode } from '../../closure/index.ts'
 import type { FreezeEnvironment } from '../../rdd/lineage/freeze.ts'
 import type { FrozenClosure } from '../../rdd/lineage/frozen-node.ts'
 import { user } from '../../rdd/lineage/lineage.ts'
@@ -9,7 +10,6 @@ import { Accumulator } from '../../rdd/shared/accumulator.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { calledIn } from '../parser/tokens.ts'
 import type { UdfDefinition } from './definition.ts'
-import { seemsVolatile, usesUnseenCode } from './volatility.ts'
 
 /** By folded name. */
 type Definitions = ReadonlyMap<string, UdfDefinition>

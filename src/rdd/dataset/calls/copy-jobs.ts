@@ -68,6 +68,10 @@ export class CopyJobs {
   }
 }
 
+export function hasCopies(plan: Plan): boolean {
+  return plan.nodes.some(node => originalOf(plan, node) !== undefined)
+}
+
 /** The plan in which the readers of some copies read the originals, and those originals. */
 export function withoutCopies(
   plan: Plan,

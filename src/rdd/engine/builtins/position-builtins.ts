@@ -1,3 +1,4 @@
+import { ShoalError } from '../../../base/errors.ts'
 import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 type Elements = Iterable<unknown>
@@ -24,14 +25,23 @@ export function starterOf(fn: object): ((partition: number) => SliceFunction) | 
 function numbered(
   first: (partition: number) => number,
   step: number,
-  pair: (element: unknown, place: number) => unknown,
+  pair: (element: unknown, place: number, partition: number) => unknown,
 ): ReturnType<BuiltinFactory> {
   return bySlices(partition => {
     let place = first(partition) - step
     return function* (elements) {
-      for (const element of elements) yield pair(element, (place += step))
+      for (const element of elements) yield pair(element, (place += step), partition)
     }
   })
+}
+
+function moreThanCounted(partition: number): ShoalError<'TASK_NONDETERMINISTIC'> {
+  return new ShoalError(
+    'TASK_NONDETERMINISTIC',
+    {},
+    `zipWithIndex(): partition ${partition} has more elements than when it was counted, so indexes would repeat: ` +
+      'checkpoint() the RDD first, or use zipWithUniqueId()',
+  )
 }
 
 /** Builtins that pair each element with a number that follows from its position. */
@@ -51,7 +61,10 @@ export const POSITION_BUILTINS: Record<string, BuiltinFactory> = {
     numbered(
       partition => starts[partition]!,
       1,
-      (element, place) => [element, place],
+      (element, place, partition) => {
+        if (place === starts[partition + 1]) throw moreThanCounted(partition)
+        return [element, place]
+      },
     ),
   /** zipByIndex: pairs [index, element]. */
   placesFirst: (starts: readonly number[]) =>

@@ -6,7 +6,7 @@ import { drawPositions, mixedSeed } from '../../../rows/values/random-draws.ts'
 import { hashKey } from '../../../rows/values/hashing.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
 import { deferred, steps } from '../builders.ts'
-import { builtin, type Lineage } from '../lineage.ts'
+import { ancestry, builtin, type Lineage } from '../lineage.ts'
 import type { Operand } from '../operand.ts'
 
 /**
@@ -48,6 +48,8 @@ export function randomSplit(
     throw invalid(`randomSplit() needs weights of 0 or more, not all 0; not ${weights.join(', ')}`)
   }
   const fixed = chosenSeed('randomSplit', seed)
+  // Each part draws by position, in actions of its own.
+  for (const lineage of ancestry(parent)) if (lineage.op === 'deferred') lineage.hold?.()
   let weight = 0
   return weights.map((share, i) => {
     const low = weight / total

@@ -1,6 +1,7 @@
-import { parse, type AnyNode } from 'acorn'
-import { orUndefined } from '../../base/fallbacks.ts'
-import { childrenOf, decodeClosure } from '../../closure/index.ts'
+import type { AnyNode } from 'acorn'
+import { decodeClosure } from '../closure-codec.ts'
+import { programOf } from './closure-traits.ts'
+import { childrenOf } from './simple-syntax.ts'
 
 /** The functions that read a clock or draw random numbers, with their owner where the name alone says too little. */
 const VOLATILE = new Set([
@@ -18,9 +19,7 @@ const VOLATILE = new Set([
 /** Whether a serialized closure names or captures such a function. The code of packages is not examined. */
 export function seemsVolatile(closure: Uint8Array): boolean {
   const { root, nodes } = decodeClosure(closure)
-  const functions = nodes.filter(node => node.kind === 'function')
-  const sources = functions.map(({ source, form }) => (form === 'method' ? `{${source}}` : source))
-  const syntax = orUndefined(() => parse(`[${sources.join(',')}]`, { ecmaVersion: 'latest' }))
+  const syntax = programOf(nodes)
   return capturesVolatile([root, nodes]) || syntax === undefined || namesVolatile(syntax)
 }
 
