@@ -261,14 +261,12 @@ test('an accumulator counts a partition that was handed over, but whose result w
 })
 
 test('a drain of a permanent peer loses a local checkpoint, unless it has two replicas', async () => {
-  const leaving = await cluster().add()
+  const leaving = await cluster().add({ resources: { leaving: 3 } })
   const mesh = await cluster().connect(cluster().peers[0])
-  const single = await waitFor('a partition on the new peer', async () => {
-    const rows = await rowsOf(mesh).localCheckpoint()
-    const holders = (await mesh.cachedDatasets()).flatMap(({ peers = [] }) => peers)
-    return holders.some(({ peerId }) => peerId === leaving.id) && rows
-  })
-  const twice = await rowsOf(mesh).persist('MEMORY_AND_DISK_2').localCheckpoint()
+  // Elsewhere, a speculative attempt could leave a second copy of a partition.
+  const onLeaving = () => rowsOf(mesh).withResources({ leaving: 1 })
+  const single = await onLeaving().localCheckpoint()
+  const twice = await onLeaving().persist('MEMORY_AND_DISK_2').localCheckpoint()
   await Promise.all([leaving.drained(), mesh.drain(leaving.name)])
   await expect(single.count()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
   expect(await twice.map(row => row.n).sum()).toBe(SUM)
