@@ -1,4 +1,4 @@
-import { invalidPath } from './errors.ts'
+import { invalidPath, ShoalError } from './errors.ts'
 
 /** The most patterns that brace expansion (`{a,b}{c,d}…`) may produce. */
 const EXPANSIONS_MAX = 1_000
@@ -33,6 +33,43 @@ export function escapeGlob(path: string): string {
 /** Removes the backslashes: `\*` stands for a star. */
 export function unescapeGlob(path: string): string {
   return path.replaceAll(/\\(.)/g, '$1')
+}
+
+/**
+ * Refuses a pattern such as `f[1].txt` if it is also the name of a path, or begins with that of a directory, unless it
+ * matches just what that name stands for.
+ * @param expand Returns the matches of another pattern, and none for a missing path.
+ * @param spelled Turns a pattern into what the user has to write.
+ * @throws INVALID_PATH
+ */
+export async function refuseAmbiguous(
+  pattern: string,
+  matches: readonly string[],
+  expand: (pattern: string) => Promise<readonly string[]> | readonly string[],
+  spelled: (pattern: string) => string = each => each,
+): Promise<void> {
+  // `*` and `?` match themselves, so such a name would be among the matches.
+  if (!/[[{]/.test(pattern) && !matches.some(path => /[*?]/.test(path))) return
+  const names = pattern.split('/')
+  const first = names.findIndex(isPattern)
+  let literal = names
+  for (const [at, name] of names.entries()) {
+    if (!isPattern(name)) continue
+    const escaped = literal.with(at, escapeGlob(name))
+    if ((await expand(escaped.slice(0, at + 1).join('/'))).length === 0) break
+    literal = escaped
+  }
+  if (literal === names) return
+  const named = new Set(await expand(literal.join('/')))
+  if (matches.length === 0 ? named.size === 0 : matches.every(path => named.has(path))) return
+  const [path, asName] = [spelled(pattern), spelled(literal.join('/'))]
+  // Empty alternatives change the spelling of a pattern, but not its matches.
+  const asGlob = spelled(names.with(first, `${names[first]}{,}`).join('/'))
+  const reason =
+    matches.length === 0
+      ? `it has the name of an existing path, but as a glob it matches nothing: write '${asName}'`
+      : `it has the name of an existing path, but as a glob it matches others: write '${asName}' for the name, or '${asGlob}' for the glob`
+  throw new ShoalError('INVALID_PATH', { path, reason }, `${path} is ambiguous: ${reason}`)
 }
 
 /**

@@ -15,6 +15,12 @@ them so that your shell does not expand them. A glob must match something.
   [a-c]  [^a-c]  one character in the set; one that is not
   {a,b}  \\*      either alternative; a literal *
 
+A glob that is also the name of an existing path, such as 'f[1].txt', is refused
+unless it matches only that path. Write 'f\\[1\\].txt' for the name, and
+'f[1].txt{,}' for the glob.
+
+cp, get, put and mv change nothing if two sources would get the same target.
+
 Example:
   $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents
   $ shoal fs ls -R /`

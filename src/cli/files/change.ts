@@ -1,10 +1,20 @@
 import { posix } from 'node:path'
+import { pushAll } from '../../base/arrays.ts'
 import { fallingBackTo, ignoring, ShoalError, type ErrorCode } from '../../base/errors.ts'
-import { FileClient, namespaceMkdir, namespaceMv, namespaceRename, namespaceRm } from '../../dht/client.ts'
+import { isPattern } from '../../base/glob.ts'
+import {
+  FileClient,
+  namespaceMkdir,
+  namespaceMv,
+  namespaceRename,
+  namespaceRm,
+  normalisePath,
+} from '../../dht/client.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../../base/units.ts'
 import { eachWithAdvice } from './advice.ts'
+import { refuseCollisions } from './collisions.ts'
 import { groupPlainPaths, oneOrAll, splitTarget, withFiles, type FileContext } from './file-context.ts'
 
 /** `shoal fs mkdir`. */
@@ -29,7 +39,7 @@ export async function move(
 ): Promise<void> {
   const [from, to] = splitTarget(args, '<to>')
   await withFiles(settings, async ({ fs, signal, expandPaths }) => {
-    const sources = await expandPaths(from)
+    const sources = await outermostPaths(from, expandPaths)
     if (sources.length > 1) {
       const { type } = await fs.stat(to, { signal })
       if (type !== 'directory')
@@ -38,6 +48,11 @@ export async function move(
           { path: to },
           `${to} is a file, and ${sources.length} entries go into a directory`,
         )
+      refuseCollisions(
+        sources
+          .map(normalisePath)
+          .map(source => ({ source, target: posix.join(to, posix.basename(source)) })),
+      )
     }
     const there = overwrite ? await fs.stat(to, { signal }).catch(ignoring('NOT_FOUND')) : undefined
     const moves = sources.map(source => ({
@@ -78,7 +93,7 @@ export async function remove(
   const advice = { DIRECTORY_NOT_EMPTY: 'delete it and its contents with --recursive' }
   // A pattern matches what the earlier arguments have left.
   for (const group of groupPlainPaths(patterns)) {
-    const paths = await expandPaths(group).catch(fallingBackTo([], ...ignored))
+    const paths = await outermostPaths(group, expandPaths).catch(fallingBackTo([], ...ignored))
     const requests = paths.map(path => ({ path, recursive, skipTrash }))
     const removing = FileClient.changeEach(fs, namespaceRm, requests, { signal, ignored })
     for await (const [{ path }, { files, directories, sizeBytes, trash }] of eachWithAdvice(
@@ -94,4 +109,22 @@ export async function remove(
     }
   }
   if (json) printJson(oneOrAll(all))
+}
+
+/** Expands the arguments without the matches that lie inside another match of their pattern, and so go with it. */
+async function outermostPaths(
+  args: readonly string[],
+  expandPaths: FileContext['expandPaths'],
+): Promise<string[]> {
+  const outermost: string[] = []
+  for (const group of groupPlainPaths(args)) {
+    const paths = await expandPaths(group)
+    const matches = new Set(isPattern(group[0]!) ? paths : [])
+    const isInside = (path: string): boolean => {
+      const parent = posix.dirname(path)
+      return parent !== path && (matches.has(parent) || isInside(parent))
+    }
+    pushAll(outermost, matches.size > 0 ? paths.filter(path => !isInside(path)) : paths)
+  }
+  return outermost
 }

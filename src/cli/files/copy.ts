@@ -4,6 +4,7 @@ import { copyAll } from '../../node/files/copy-tree.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
+import { refuseCollisionsIn } from './collisions.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { isDirectoryTarget, splitTarget, withFiles } from './file-context.ts'
 
@@ -14,10 +15,11 @@ export async function copyFiles(
   settings: Settings,
 ): Promise<void> {
   const [paths, target] = splitTarget(args, '<to>')
-  await withFiles(settings, async ({ fs, signal, expandAll }) => {
+  await withFiles(settings, async ({ fs, signal, expandAll, walk }) => {
     const startedMs = performance.now()
     const entries = await expandAll(paths)
     const isSeveral = entries.length > 1
+    await refuseCollisionsIn(target, entries, walk)
     const summary = new TransferSummary()
     using progress = new ByteProgress({
       label: target,

@@ -6,7 +6,7 @@ import { FileClient, namespaceStat } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { listingAhead } from '../../node/files/listing-ahead.ts'
-import { walkTree } from '../../node/files/tree.ts'
+import { expandPathOrPattern, walkTree } from '../../node/files/tree.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 
@@ -19,7 +19,7 @@ export interface FileContext {
   signal: AbortSignal
   /** The options of a read. They allow stale answers with `--stale` and `--no-wait`. */
   reading: { signal: AbortSignal; consistency?: 'stale' }
-  /** Expands paths and globs to entries, in order. @throws NOT_FOUND for one without a match */
+  /** Expands paths and globs to entries, in order. @throws NOT_FOUND for one without a match, INVALID_PATH for an ambiguous one */
   expandAll: (patterns: readonly string[]) => Promise<FileEntry[]>
   /** Like `expandAll`, but returns only paths, and does not look up those without a glob. */
   expandPaths: (patterns: readonly string[]) => Promise<string[]>
@@ -35,10 +35,12 @@ export async function withFiles<T>(
   return await attached(settings, async (mesh, signal) => {
     const { fs } = mesh
     const reading: FileContext['reading'] = settings.stale ? { signal, consistency: 'stale' } : { signal }
+    const expand = (given: string): Promise<FileEntry[]> =>
+      expandPathOrPattern(listingAhead(fs), given, reading)
     const expandAll: FileContext['expandAll'] = async patterns => {
       const entries: FileEntry[] = []
       for (const group of groupPlainPaths(patterns)) {
-        if (group.length === 1) pushAll(entries, await fs.glob(group[0]!, reading))
+        if (group.length === 1) pushAll(entries, await expand(group[0]!))
         else {
           const requests = group.map(path => ({ path: unescapeGlob(path) }))
           for await (const [, entry] of FileClient.askEach(fs, namespaceStat, requests, reading))
@@ -51,7 +53,7 @@ export async function withFiles<T>(
       const paths: string[] = []
       for (const pattern of patterns) {
         if (!isPattern(pattern)) paths.push(unescapeGlob(pattern))
-        else for (const { path } of await fs.glob(pattern, reading)) paths.push(path)
+        else for (const { path } of await expand(pattern)) paths.push(path)
       }
       return paths
     }

@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import { invalidOption, ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import { TRASH_NAME, type FileClient, type Located } from '../../dht/client.ts'
 import { counted, isPerFileError, type TreeDownloadOptions } from '../../node/files/download.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
+import { refuseCollisions } from './collisions.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { inParallel } from '../../base/index.ts'
 import { withFiles } from './file-context.ts'
@@ -48,7 +49,7 @@ export async function getToS3(
           files.push({ ...file, key: under(root, posix.relative(entry.path, file.path)) })
       }
     }
-    refuseDuplicateKeys(files)
+    refuseCollisions(files.map(({ path, key }) => ({ source: path, target: key })))
     using progress = new ByteProgress({
       label: entries[0]?.name ?? '',
       totalBytes: files.reduce((sum, file) => sum + file.sizeBytes, 0),
@@ -110,14 +111,4 @@ export function fingerprintOf({ partitions }: Located): string {
 
 function under(prefix: string, name: string): string {
   return prefix === '' || prefix.endsWith('/') ? prefix + name : `${prefix}/${name}`
-}
-
-/** Uploads run concurrently, so the existence check would miss two files with the same key. */
-function refuseDuplicateKeys(files: readonly S3Copy[]): void {
-  for (const [key, [first, ...others]] of Map.groupBy(files, ({ key }) => key)) {
-    const other = others.find(({ path }) => path !== first?.path)
-    if (other === undefined) continue
-    const text = `${first?.path} and ${other.path} would both be copied to ${key}`
-    throw new ShoalError('ALREADY_EXISTS', { path: key }, text)
-  }
 }

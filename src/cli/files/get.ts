@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
@@ -9,13 +11,14 @@ import {
   type Downloaded,
   type DownloadItem,
 } from '../../node/files/download.ts'
-import { isFolderTarget, targetIn } from '../../node/files/local-file.ts'
+import { isFolderTarget, targetIn, written } from '../../node/files/local-file.ts'
 import { withoutCollisions } from '../../node/files/local-names.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../../base/units.ts'
+import { refuseCollisionsIn } from './collisions.ts'
 import { contentsOf } from './contents.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { splitTarget, withFiles, type FileContext } from './file-context.ts'
@@ -43,7 +46,7 @@ export async function getFiles(
   const remote = paths.find(isRemotePath)
   if (remote !== undefined)
     throw invalidPath(shownPath(remote), 'get copies out of the mesh, and put copies into it')
-  await withFiles(settings, async ({ fs, reading, expandAll }) => {
+  await withFiles(settings, async ({ fs, reading, expandAll, walk }) => {
     const entries = await expandAll(paths)
     if (local === '-') {
       for await (const { chunks } of contentsOf(entries, { fs, reading }))
@@ -54,6 +57,8 @@ export async function getFiles(
     const [only] = entries
     const isOne = entries.length === 1 && only?.type === 'file'
     const target = await localTarget(local ?? '.', entries, isOne)
+    await refuseCollisionsIn(local ?? '.', entries, walk)
+    if (local !== undefined && (await isFolderTarget(local))) await makeMissing(local)
     const sizes = await Promise.all(entries.map(async entry => await sizeOf(fs, entry, reading)))
     using progress = new ByteProgress({
       label: only?.name ?? '',
@@ -84,7 +89,7 @@ export async function getFiles(
       else summary.add(file)
     }
     const files: DownloadItem[] = []
-    // In order, because two of them may have the same name.
+    // In order, because a file may be named twice.
     const getNamed = (): Promise<void> => downloadFiles(fs, files.splice(0), { ...how, parallel: 1, onFile })
     const onFailed = (path: string, error: unknown): void => summary.fail(path, error)
     const named = entries.map((entry, index) => ({ ...entry, to: target(index) }))
@@ -105,6 +110,10 @@ export async function getFiles(
     progress[Symbol.dispose]()
     summary.report(local ?? target(0), performance.now() - startedMs, settings)
   })
+}
+
+async function makeMissing(folder: string): Promise<void> {
+  if (!existsSync(folder)) await written(folder, mkdir(folder, { recursive: true }))
 }
 
 function resumeNote({ resumedAt = 0, unchanged }: Downloaded): string {

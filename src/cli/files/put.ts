@@ -1,18 +1,21 @@
-import { invalidPath, ShoalError } from '../../base/errors.ts'
+import { posix, resolve } from 'node:path'
+import { hasCode, invalidPath, ShoalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import type { ClientPutOptions } from '../../dht/index.ts'
+import { isPerFileError } from '../../node/files/download.ts'
 import { readLocal, type LocalSource } from '../../node/files/local-file.ts'
 import { scanLocal, type LocalTree } from '../../node/files/local-tree.ts'
 import { describeSecret, isInMeshDirectory } from '../../node/files/mesh-secrets.ts'
 import { uploadTrees } from '../../node/files/upload-tree.ts'
 import { uploadFile, type Uploaded } from '../../node/files/upload.ts'
-import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
+import { isRemotePath, isS3Path, shownPath } from '../../rdd/plan/remote-access.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../../base/units.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
+import { refuseCollisions, type Placement } from './collisions.ts'
 import { TransferSummary, noteDegraded } from './transfer-summary.ts'
 import { splitTarget, targetPath, withFiles } from './file-context.ts'
 
@@ -25,7 +28,7 @@ export interface PutOptions extends Pick<
   quiet?: boolean
 }
 
-/** `shoal fs put`. @throws LOCAL_FILE when a local path cannot be read: nothing becomes visible then. */
+/** `shoal fs put`. @throws LOCAL_FILE when no source can be read, ALREADY_EXISTS when two have one target */
 export async function putFiles(
   args: readonly string[],
   options: PutOptions,
@@ -47,12 +50,41 @@ export async function putFiles(
   using reading = new DisposableStack()
   // A request that waits for its server would keep the process alive after a failure.
   const { signal } = reading.adopt(new AbortController(), controller => controller.abort())
-  const trees = (await Promise.all(locals.map(local => treesOf(local, signal)))).flat()
+  const unreadable: LocalTree['failed'] = []
+  const scan = (local: string): Promise<LocalTree[]> =>
+    treesOf(local, signal).catch((error: unknown) => {
+      if (!(error instanceof ShoalError) || !(isPerFileError(error) || hasCode(error, 'REMOTE_FILE')))
+        throw error
+      unreadable.push({ local: isRemotePath(local) ? shownPath(local) : local, error })
+      return []
+    })
+  const scanned = await Promise.all(locals.map(scan))
+  if (unreadable.length === locals.length) throw unreadable[0]!.error
+  const trees = scanned.flat()
+  refuseCollisions(placementsOf(trees, path))
   const [only] = trees
-  if (trees.length === 1 && only?.isFolder === false) {
+  if (trees.length === 1 && unreadable.length === 0 && only?.isFolder === false) {
     const { local, source } = only.files[0]!
     await putOne(source ?? (await readLocal(local)), only.name, path, options, settings)
-  } else await putTrees(trees, path, options, settings)
+  } else await putTrees(trees, unreadable, path, options, settings)
+}
+
+/** Only sources that share a name can collide. */
+function* placementsOf(trees: readonly LocalTree[], directory: string): Generator<Placement, void> {
+  for (const namesakes of Map.groupBy(trees, ({ name }) => name).values()) {
+    if (namesakes.length === 1) continue
+    for (const [index, { folders, files }] of namesakes.entries()) {
+      // The label of a web address lacks its query, which may be all that tells two files apart.
+      const sourceOf = (local: string): string =>
+        isS3Path(local) ? local : isRemotePath(local) ? `${local} (${index + 1})` : resolve(local)
+      for (const [entries, merges] of [
+        [folders, true],
+        [files, false],
+      ] as const)
+        for (const { local, relative } of entries)
+          yield { source: sourceOf(local), target: posix.join(directory, relative), merges }
+    }
+  }
 }
 
 async function treesOf(path: string, signal: AbortSignal): Promise<LocalTree[]> {
@@ -108,6 +140,7 @@ async function putOne(
 
 async function putTrees(
   trees: readonly LocalTree[],
+  unreadable: LocalTree['failed'],
   path: string,
   options: PutOptions,
   settings: Settings,
@@ -116,6 +149,7 @@ async function putTrees(
   await withFiles(settings, async ({ fs, signal }) => {
     const startedMs = performance.now()
     const summary = new TransferSummary(trees.flatMap(tree => tree.skipped))
+    for (const { local, error } of unreadable) summary.fail(local, error)
     summary.leftOut = trees.flatMap(tree => tree.secrets).map(({ local }) => describeSecret(printable(local)))
     using progress = new ByteProgress({
       label: trees.length === 1 ? trees[0]!.name : path,
@@ -123,7 +157,9 @@ async function putTrees(
       totalFiles: trees.reduce((sum, tree) => sum + tree.files.length, 0),
       quiet,
     })
-    const storing = uploadTrees(fs, trees, path, {
+    // Several sources go into a directory, even if only one of them can be read.
+    const target = unreadable.length > 0 ? path.replace(/\/?$/, '/') : path
+    const storing = uploadTrees(fs, trees, target, {
       ...uploadOptions,
       signal,
       onBytes: (bytes, before) => progress.add(bytes, before),

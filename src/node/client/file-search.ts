@@ -13,7 +13,7 @@ import {
 } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, type FileEntry, type ReadOptions } from '../../dht/client.ts'
 import { sizeOf, type FoundFile } from '../../rdd/client.ts'
-import { expandPattern } from '../files/tree.ts'
+import { expandPathOrPattern, expandPattern } from '../files/tree.ts'
 import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
 import { findFiles, SKIPPED_MAX } from '../messages/find-messages.ts'
 
@@ -85,7 +85,7 @@ export function serveFindFiles(
     const onSkipped = (path: string): void => {
       if (skipped.length < SKIPPED_MAX) skipped.push(path)
     }
-    const entries = await visibleFiles(own, head.path, { ...options, onSkipped })
+    const entries = await visibleFiles(own, head.path, { ...options, onSkipped }, expandPathOrPattern)
     const { version, files, samples } = await describe(own, entries, head, options)
     const listed = files.map((file, index) => ({
       ...file,
@@ -106,10 +106,11 @@ export async function visibleFiles(
   client: Pick<FileClient, 'ls' | 'stat'>,
   path: string,
   { onProgress, onSkipped, ...read }: SearchOptions & SkipOptions,
+  expand = expandPattern,
 ): Promise<FileEntry[]> {
   const entries = new Map<string, FileEntry>()
   const namesOf = wildcardNames(path)
-  for (const entry of await expandPattern(client, path, read)) {
+  for (const entry of await expand(client, path, read)) {
     // A pattern that ends in `**` has matched all descendants already.
     if (entry.type !== 'file' && /\/\*\*(?:\/\*)?$/.test(path)) continue
     if (skips(entry.path, namesOf(entry.path), { onSkipped })) continue

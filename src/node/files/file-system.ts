@@ -47,8 +47,8 @@ export class FileSystem extends FileClient {
   }
 
   /**
-   * Lists the matches of a pattern, sorted by path. It supports `*`, `**`, `?`, `[a-c]`, `[^a-c]`, `{a,b}` and `\` as
-   * an escape.
+   * Lists the matches of a pattern, sorted by path. It supports `*`, `**`, `?`, `[a-c]`, `[^a-c]`, `{a,b}`, and a
+   * backslash as the escape character.
    * @throws NOT_FOUND if nothing matches
    * @example
    * await mesh.fs.put('/glob/a.csv', 'n\n1\n', { parents: true })

@@ -3,7 +3,7 @@ import { glob, readdir, stat } from 'node:fs/promises'
 import { dirname, isAbsolute, join, posix, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
-import { isPattern, splitPattern, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, refuseAmbiguous, splitPattern, unescapeGlob } from '../../base/glob.ts'
 import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
 import {
   pathAfterSlashes,
@@ -42,27 +42,37 @@ export function isLocalPath(path: string): boolean {
 /**
  * Expands a `file:` path, which may be a file, a directory or a pattern, to distinct files sorted by name. Hidden files
  * (`_…`, `.…`) in directories are skipped, and so are keys and the data of peers, unless the path names them.
- * @throws LOCAL_FILE
+ * @throws LOCAL_FILE, INVALID_PATH for a pattern that is also a name
  */
 export async function localFiles(
   path: string,
   { mayBeMissing = false, onSkipped }: ListingOptions = {},
 ): Promise<LocalVersion[]> {
   const pattern = slashedPattern(onThisMachine(path))
-  // Node's patterns have no escapes, so the literal directory is passed apart.
-  const { directory, rest } = isPattern(pattern)
-    ? splitPattern(isAbsolute(pattern) ? pattern : `./${pattern}`)
-    : { directory: unescapeGlob(pattern), rest: undefined }
-  const source = resolve(directory)
+  const { source, rest } = sourceOf(pattern)
   const options: WalkOptions = {
     mayBeMissing,
     onSkipped: each => onSkipped?.(pathToFileURL(each).href),
     isLeftOut: leavingOutSecrets(source, each => onSkipped?.(pathToFileURL(each).href, 'secret')),
   }
   const named = rest === undefined ? [source] : await matching(source, rest, options)
+  // A stream must not stop because of the name of a file that arrives.
+  if (!mayBeMissing) await refuseAmbiguous(pattern, named, existing, each => `file:${each}`)
   if (named.length === 0 && !mayBeMissing) throw refused(path, 'nothing here matches it')
   const files = await Promise.all(named.map(each => filesAt(each, options)))
   return [...new Map(files.flat().map(file => [file.path, file])).values()]
+}
+
+/** Node's patterns have no escapes, so the literal directory is passed apart. */
+function sourceOf(pattern: string): { source: string; rest?: string } {
+  if (!isPattern(pattern)) return { source: resolve(unescapeGlob(pattern)) }
+  const { directory, rest } = splitPattern(isAbsolute(pattern) ? pattern : `./${pattern}`)
+  return { source: resolve(directory), rest }
+}
+
+async function existing(pattern: string): Promise<string[]> {
+  const { source, rest } = sourceOf(pattern)
+  return rest === undefined ? [source].filter(existsSync) : await matching(source, rest, {})
 }
 
 /** The first names in the directory of a `file:` path, sorted. None if it cannot be listed. */

@@ -1,6 +1,6 @@
 import { ignoring, ShoalError } from '../../base/index.ts'
 import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
-import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, refuseAmbiguous, unescapeGlob } from '../../base/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 
@@ -37,8 +37,33 @@ export async function expandPattern(
   }
 
   for (const expansion of expandBraces(pattern)) await match('', pathNames(expansion))
-  if (found.size === 0) throw new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
+  if (found.size === 0) throw nothingMatches(pattern)
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1))
+}
+
+/** As `expandPattern`, for an argument that may be meant as a path or as a glob. @throws INVALID_PATH if it is both */
+export async function expandPathOrPattern(
+  files: Reader,
+  given: string,
+  options: ReadOptions = {},
+): Promise<FileEntry[]> {
+  if (!isPattern(given)) return await expandPattern(files, given, options)
+  const entries = (await unlessMissing(expandPattern(files, given, options))) ?? []
+  // A pattern may be longer than any name.
+  const isAbsent = ignoring('NOT_FOUND', 'NOT_A_DIRECTORY', 'INVALID_PATH')
+  await refuseAmbiguous(given, pathsOf(entries), async other =>
+    pathsOf((await expandPattern(files, other, options).catch(isAbsent)) ?? []),
+  )
+  if (entries.length === 0) throw nothingMatches(given)
+  return entries
+}
+
+function pathsOf(entries: readonly FileEntry[]): string[] {
+  return entries.map(({ path }) => path)
+}
+
+function nothingMatches(pattern: string): ShoalError {
+  return new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
 }
 
 /** Resolves with undefined if the path does not exist. */

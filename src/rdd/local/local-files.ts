@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { matchesGlob } from 'node:path'
-import { unescapeGlob } from '../../base/glob.ts'
+import { isPattern, refuseAmbiguous, unescapeGlob } from '../../base/glob.ts'
 import { alreadyExists, discardedCopy, notADirectory, notFound } from '../../base/path-errors.ts'
 import {
   checkAppend,
@@ -95,11 +95,20 @@ export class LocalFiles implements FileResolver {
     options: AbortOptions & SkipOptions = {},
   ): Promise<FoundFile[]> {
     options.signal?.throwIfAborted()
-    return paths.flatMap(path => {
+    const filesOf = (pattern: string): string[] => this.#matches(pattern).map(({ file }) => file)
+    const found: FoundFile[][] = []
+    for (const path of paths) {
       const matches = this.#matches(path)
+      found.push(visible(matches, options).map(file => this.found(file, this.read(file))))
+      if (isPattern(path))
+        await refuseAmbiguous(
+          path,
+          matches.map(({ file }) => file),
+          filesOf,
+        )
       if (matches.length === 0 && this.list(unescapeGlob(path)).length === 0) throw notFound(path)
-      return visible(matches, options).map(file => this.found(file, this.read(file)))
-    })
+    }
+    return found.flat()
   }
 
   /** Each file is one block; its id is that of its path and content: an RDD goes on reading the version it began with. */

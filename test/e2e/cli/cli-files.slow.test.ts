@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect, type Mesh } from '../../../src/node/index.ts'
@@ -156,6 +156,105 @@ describe('directory trees', () => {
     expect(await ok('ls', '-C', moved)).toBe(`${moved}/readme.txt\n`)
     expect((await run('rm', '/nope')).code).toBe(1)
     expect((await run('rm', '-f', '/nope')).code).toBe(0)
+  })
+})
+
+describe('several sources', () => {
+  const below = async (path: string): Promise<string[]> =>
+    await Array.fromAsync(client.fs.walk(path), entry => entry.path.slice(path.length + 1))
+
+  /** The same files here and in the mesh. Each has its name as its content. */
+  async function onBothSides(...names: string[]): Promise<{ root: string; local: string }> {
+    const root = uniquePath('sources')
+    const local = join(cwd, root)
+    for (const name of names) {
+      await mkdir(dirname(join(local, name)), { recursive: true })
+      await writeFile(join(local, name), name)
+    }
+    await client.fs.uploadTree(local, root)
+    return { root, local }
+  }
+
+  test.each(['cp', 'get', 'put', 'mv'])(
+    '%s changes nothing if two would get the same target',
+    async command => {
+      const { root, local } = await onBothSides(
+        'first',
+        'a/x',
+        'b/x',
+        'a/d/f',
+        'b/d/f',
+        'c/x/f',
+        'c/d/g',
+        'out/old',
+      )
+      const [from, to] = [command === 'put' ? local : root, `${command === 'get' ? local : root}/out`]
+      const transfer = (...names: string[]): Promise<CommandResult> =>
+        run(command, '--overwrite', ...names.map(name => `${from}/${name}`), to)
+      const arrived = async (): Promise<string[]> =>
+        command === 'get' ? (await readdir(to, { recursive: true })).sort() : await below(to)
+      for (const [one, other] of [
+        ['a/x', 'b/x'],
+        ['a/d', 'b/d'],
+        ['a/x', 'c/x'],
+      ] as const) {
+        const both = new RegExp(`^error ALREADY_EXISTS: .*/${one}\\S* and .*/${other}\\S* would both become`)
+        expect(await transfer('first', one, other)).toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(both),
+        })
+        expect(await arrived()).toEqual(['old'])
+      }
+      if (command === 'mv') return
+      expect(await transfer('a/x', 'a/x', 'a/d', 'c/d')).toMatchObject({ code: 0 })
+      expect(await arrived()).toEqual(['d', 'd/f', 'd/g', 'old', 'x'])
+    },
+  )
+
+  test('a name that is also a glob is refused, with the spelling of each meaning', async () => {
+    const { root } = await onBothSides('f[1].txt', 'f1.txt', 'd[1]/x', 'd1/x', 'd1/y', 'only[1]', 'q?', 'qa')
+    const before = await below(root)
+    for (const name of ['f[1].txt', 'd[1]/*', 'd[1]/y', 'only[1]', 'q?'])
+      expect(await run('rm', '--force', `${root}/${name}`), name).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/^error INVALID_PATH: .* is ambiguous/),
+      })
+    expect(await below(root)).toEqual(before)
+    const [asName, asGlob] = [`${root}/f\\[1\\].txt`, `${root}/f[1].txt{,}`]
+    expect((await run('cat', `${root}/f[1].txt`)).stderr).toContain(
+      `'${asName}' for the name, or '${asGlob}' for`,
+    )
+    expect(await ok('cat', asName, asGlob)).toBe('f[1].txtf1.txt')
+  })
+
+  test('put uploads the others if one is missing, and into the target even if one is left', async () => {
+    const { root, local } = await onBothSides('a', 'z')
+    for (const names of [['a'], ['a', 'z']]) {
+      const target = `${root}/${names.length}`
+      const sources = names.map(name => join(local, name)).toSpliced(1, 0, 'missing')
+      expect(await run('put', '--parents', ...sources, target)).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/^error LOCAL_FILE: .* missing: no such file/),
+      })
+      expect(await below(target)).toEqual(names)
+    }
+  })
+
+  test('get creates a target that ends with a slash', async () => {
+    const { root, local } = await onBothSides('a', 'z')
+    for (const names of [['a'], ['a', 'z']]) {
+      const target = `${local}/new/${names.length}/`
+      await ok('get', ...names.map(name => `${root}/${name}`), target)
+      expect((await readdir(target)).sort()).toEqual(names)
+    }
+  })
+
+  test('mv and rm take a directory with the matches inside it', async () => {
+    const { root } = await onBothSides('d/a', 'd/s/t/f', 'd/s.txt', 'd/z', 'out/old')
+    await ok('mv', `${root}/d/**`, `${root}/out`)
+    expect(await below(`${root}/out`)).toEqual(['a', 'old', 's', 's/t', 's/t/f', 's.txt', 'z'])
+    await ok('rm', '-r', `${root}/out/**`)
+    expect(await below(root)).toEqual(['d', 'out'])
   })
 })
 

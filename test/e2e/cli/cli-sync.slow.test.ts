@@ -67,6 +67,22 @@ const FILES = { 'a*.txt': 'one', empty: '', 'sub/long': 'line 1\nline 2\nline 3\
 const CHANGES = { 'a*.txt': 'two', 'sub/long': 'line 1\nline 2\nline 4\n' }
 const { 'old/x': _, ...CHANGED } = { ...FILES, ...CHANGES }
 
+// A Mac's file system refuses names that are not UTF-8.
+test.skipIf(process.platform === 'darwin')(
+  'an upload copies the others if a name is not UTF-8, and deletes nothing',
+  async () => {
+    const readable = { a: '1', 't/part': '2', z: '3' }
+    await write('latin', { ...readable, [`t/_delta_log/${'0'.repeat(20)}.json`]: '{}' })
+    await writeFile(Buffer.concat([Buffer.from(join(cwd, 'latin/t/caf')), Buffer.from([0xe9])]), '')
+    await put('/latin', { extra: '4' })
+    expect(await cli.run('fs', 'sync', '--delete', 'file:latin', '/latin')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('not UTF-8'),
+    })
+    expect(await inMesh('/latin')).toEqual({ ...readable, extra: '4' })
+  },
+)
+
 test('a download copies only what changed, and deletes only on request', async () => {
   await put('/down', FILES)
   await mesh.fs.mkdir('/down/hollow')

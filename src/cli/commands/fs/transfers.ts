@@ -57,7 +57,10 @@ export function transferCommands(): Command[] {
       .option('-q, --quiet', 'do not show progress')
       .examples('shoal fs append today.log /log', 'date | shoal fs append - /log')
       .runs(async () => tuned((await import('../../files/append.ts')).appendFiles)),
-    command('get', 'Download files and directories. With - as the target, write a file to standard output.')
+    command(
+      'get',
+      'Download files and directories. A target that ends with / is created as a directory. With - as the target, write a file to standard output.',
+    )
       .usage('[options] <path...> [local]')
       .argument(
         '<path...>',

@@ -47,6 +47,8 @@ export interface CopyEvents {
 export interface OuterSide extends Side {
   /** Entries that cannot be copied, such as links. */
   skipped: { local: string; what: string }[]
+  /** Entries of a source that cannot be read. `listing` lacks them and their contents. */
+  unreadable?: { name: string; error: ShoalError }[]
   /** Keys and the data of peers, which are neither copied nor deleted. `listing` may lack their contents. */
   secrets: { name: string; label: string }[]
   /** @param file A file of the mesh with the same size. */
@@ -93,8 +95,7 @@ export async function meshSide(
 }
 
 /**
- * @param options.source What is downloaded, if this side is the target. Only a target may be missing, or have
- * directories that cannot be read.
+ * @param options.source What is downloaded, if this side is the target. Only a target may be missing.
  */
 export async function localSide(
   fs: FileClient,
@@ -111,8 +112,9 @@ export async function localSide(
     if (isSource || !hasCode(error, 'LOCAL_FILE')) throw error
   })
   if (tree?.isFolder === false) throw notADirectory(root)
-  const unreadable = tree?.failed.find(({ local }) => !isLeftOut(slashed(relative(root, local)), true))
-  if (isSource && unreadable !== undefined) throw unreadable.error
+  const unreadable = (isSource ? (tree?.failed ?? []) : [])
+    .map(({ local, error }) => ({ name: slashed(relative(root, local)), error }))
+    .filter(({ name }) => !isLeftOut(name, true))
   const listing: Listing = new Map()
   for (const folder of tree?.folders.slice(1) ?? []) listing.set(nameOf(folder), 'directory')
   for (const file of tree?.files ?? []) listing.set(nameOf(file), file.sizeBytes)
@@ -122,6 +124,7 @@ export async function localSide(
   return {
     listing: tree ? listing : undefined,
     skipped: tree?.skipped.filter(({ local }) => !isLeftOut(slashed(relative(root, local)), false)) ?? [],
+    unreadable,
     secrets: tree?.secrets.map(secret => ({ name: nameOf(secret), label: secret.local })) ?? [],
     pathOf,
     mkdir: (names, onFailed) =>

@@ -95,7 +95,8 @@ export async function syncFiles(
     const streams = isUpload ? [] : await Array.fromAsync(separatedStreams(fs, root, isLeftOut, signal))
     if (isUpload) summary.leftOut = describeSecrets(outer, exclude)
     else summary.leftOut = root === '/' ? [...NOT_IN_A_COPY_OF_ROOT, ...streams] : streams
-    const plan = permitted(planSync(sources, targets, equal, root), refused, options, summary)
+    const failed = [...(outer.unreadable ?? []), ...refused]
+    const plan = permitted(planSync(sources, targets, equal, root), failed, options, summary)
     const copies = [...plan.data, ...plan.logs.flatMap(log => log.copies)]
     if (dryRun) return printPlan(plan, copies, summary, settings)
     const sizeOf = (name: string): number => Number(sources.get(name))

@@ -1,5 +1,5 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, refuseAmbiguous, unescapeGlob } from '../../../base/glob.ts'
 import { skips, wildcardNames, type SkipOptions } from '../../../base/hidden-files.ts'
 import type { ListOptions } from '../../plan/job-runner.ts'
 import { REMOTE } from './config.ts'
@@ -16,25 +16,38 @@ export interface Match extends S3Object {
 
 /** In the order of a directory tree, each once, hidden ones included. @throws NOT_FOUND, REMOTE_FILE, INVALID_PATH */
 export async function matchesOf(bucket: Bucket, key: string, mayBeMissing = false): Promise<Match[]> {
-  const path = bucket.pathOf(key)
+  const found = await expand(bucket, key)
+  // A stream must not stop because of the name of an object that arrives.
+  if (!mayBeMissing) {
+    const keysOf = (pattern: string): Promise<string[]> =>
+      expand(bucket, pattern).then(
+        matches => matches.map(match => match.key),
+        (error: unknown) => (isRefusal(error) ? [] : Promise.reject(error)),
+      )
+    const keys = found.map(match => match.key)
+    await refuseAmbiguous(key, keys, keysOf, each => bucket.pathOf(each))
+    const path = bucket.pathOf(key)
+    if (found.length === 0)
+      throw new ShoalError(
+        'NOT_FOUND',
+        { path },
+        isPattern(key) ? `nothing matches ${path}` : `${path} does not exist`,
+      )
+  }
+  return found.filter(match => !isFolderMarker(match))
+}
+
+async function expand(bucket: Bucket, key: string): Promise<Match[]> {
   const found = new Map<string, Match>()
   const add = (matches: readonly Match[]): void => {
     for (const match of matches) found.set(match.key.replaceAll('/', '\0'), match)
-    if (found.size > REMOTE.objectsMax) throw tooMany(path)
+    if (found.size > REMOTE.objectsMax) throw tooMany(bucket.pathOf(key))
   }
   for (const spelling of expandBraces(key)) {
     if (isPattern(spelling)) await walk(bucket, spelling.replace(/\/$/, '').split('/'), add)
     else add(await exactly(bucket, unescapeGlob(spelling)))
   }
-  if (found.size === 0 && !mayBeMissing)
-    throw new ShoalError(
-      'NOT_FOUND',
-      { path },
-      isPattern(key) ? `nothing matches ${path}` : `${path} does not exist`,
-    )
-  return [...found.keys()]
-    .sort()
-    .flatMap(order => (isFolderMarker(found.get(order)!) ? [] : found.get(order)!))
+  return [...found.keys()].sort().map(order => found.get(order)!)
 }
 
 /** As `FileResolver.namesIn`. Empty if the listing is denied, because permissions are often limited to a prefix. */

@@ -67,6 +67,22 @@ describe.each(['createLocal()', 'a mesh'])('%s', name => {
     expect(await mesh.binaryFiles(`file:${folder}/logs`).count()).toBe(3)
   })
 
+  test('readers refuse a name that is also a glob, and take the spelling of each meaning', async () => {
+    for (const directory of ['d[1]', 'd1']) {
+      await mkdir(join(folder, directory), { recursive: true })
+      await writeFile(join(folder, directory, 'f'), directory)
+      await fs.put(`/names/${directory}/f`, directory, { parents: true })
+    }
+    for (const root of ['/names', `file:${folder}`]) {
+      const [asName, asGlob] = [`${root}/d\\[1\\]`, `${root}/d[1]{,}`]
+      await expect(mesh.textFile(`${root}/d[1]`).collect()).rejects.toMatchObject({
+        code: 'INVALID_PATH',
+        message: expect.stringContaining(`'${asName}' for the name, or '${asGlob}' for the glob`),
+      })
+      expect(await mesh.textFile(`${asName},${asGlob}`).collect()).toEqual(['d[1]', 'd1'])
+    }
+  })
+
   test('a new RDD reads a changed local file, and an existing RDD still reads the old version', async () => {
     const path = join(folder, 'changing.txt')
     await writeFile(path, 'old')

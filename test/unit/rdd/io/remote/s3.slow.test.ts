@@ -112,6 +112,16 @@ describe.runIf(hasS3)('S3', () => {
       await expect(mesh.textFile('s3://no-bucket/a').count()).rejects.toThrow('the bucket does not exist')
     })
 
+    test('a key that is also a glob is refused', async () => {
+      const bucket = await s3.bucket({ 'f[1].txt': 'name', 'f1.txt': 'glob' })
+      await using mesh = createLocal()
+      const [asName, asGlob] = [`${bucket}/f\\[1\\].txt`, `${bucket}/f[1].txt{,}`]
+      await expect(mesh.textFile(`${bucket}/f[1].txt`).collect()).rejects.toThrow(
+        `'${asName}' for the name, or '${asGlob}' for the glob`,
+      )
+      expect(await mesh.textFile([asName, asGlob]).collect()).toEqual(['name', 'glob'])
+    })
+
     test('a listing follows continuation tokens, and fails above objectsMax', async () => {
       using _limits = withLimits({ listedPerPage: 2 })
       const names = ['a', 'b', 'c', 'd', 'e']
