@@ -72,7 +72,8 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       const snapshot = await target.snapshot(session)
       if (await isRepeated(session, target.path, snapshot, txn)) return target.skipped(snapshot.version)
       const types = isByName ? [] : typesOf(snapshot, names)
-      const [casts, numbers] = [castsOf(script, rows, types), plainNumbers(script, rows, types)]
+      const casts = castsOf(script, rows, types)
+      const numbers = plainNumbers(script, rows, types)
       const isUnedited = constants?.every(
         (column, at) => (casts[at] ?? []).length === 0 || column.every(({ kind }) => kind === 'null'),
       )
