@@ -25,7 +25,7 @@ import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
-import { insideOf, RDD } from './rdd.ts'
+import { insideOf, RDD, unionOf } from './rdd.ts'
 import type { FrameTypes, TableSink } from './table-sink.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
@@ -439,7 +439,7 @@ export class DatasetContext {
    */
   union<T>(datasets: readonly RDD<T>[]): RDD<T> {
     const [first, ...others] = datasets
-    return first === undefined ? this.emptyRDD<T>() : first.union(...others)
+    return first === undefined ? this.emptyRDD<T>() : unionOf<T>(first, others)
   }
 
   /**

@@ -390,9 +390,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * await mesh.parallelize([1, 2]).union(mesh.parallelize([2, 3])).collect() // → [ 1, 2, 2, 3 ]
    */
   union<U = T>(...others: RDD<U>[]): RDD<T | U> {
-    const all = [this.#dataset, ...others.map(RDD.#inside)]
-    const typeSources = new Set(all.flatMap(each => [...(each.typeSources ?? [undefined])]))
-    return new RDD(this.#dataset.environment, partitions.union(all), typeSources)
+    return unionOf<T | U>(this, others)
   }
 
   /**
@@ -1990,6 +1988,13 @@ export class RDD<T> implements AsyncIterable<T> {
   [inspect.custom](): string {
     return this.toString()
   }
+}
+
+/** Takes an array, because a call has room for only so many arguments. */
+export function unionOf<T>(first: RDD<unknown>, others: readonly RDD<unknown>[]): RDD<T> {
+  const all = [first, ...others].map(insideOf)
+  const typeSources = new Set(all.flatMap(each => [...(each.typeSources ?? [undefined])]))
+  return new RDD(insideOf(first).environment, partitions.union(all), typeSources)
 }
 
 const FUTURES = ['collectAsync', 'countAsync', 'takeAsync', 'forEachAsync', 'forEachPartitionAsync']

@@ -33,6 +33,13 @@ test('a program that asks for too many partitions fails before it lists them', a
   expect(await mesh.range(9).coalesce(many).count()).toBe(9)
 })
 
+test('a union of more RDDs than a call takes arguments is refused for its partitions', async () => {
+  await using mesh = createLocal()
+  const one = mesh.range(0, 1, 1, 1)
+  const all = mesh.union(Array.from({ length: 150_000 }, () => one))
+  await expect(all.count()).rejects.toThrow(/100000 are the most/)
+})
+
 test('a plan with more than partitionsMax partitions in one RDD is rejected when decoded', () => {
   expect(decodePlan(planOf(range(JOBS.partitionsMax))).nodes).toHaveLength(1)
   for (const partitions of [JOBS.partitionsMax + 1, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
