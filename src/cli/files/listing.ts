@@ -1,4 +1,4 @@
-import { FileClient, namespaceUsage, type FileEntry, type Usage } from '../../dht/client.ts'
+import { FileClient, namespaceLs, namespaceUsage, type FileEntry, type Usage } from '../../dht/client.ts'
 import { peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
@@ -170,19 +170,37 @@ async function* withUsage(
     yield [entries[at++]!, usage]
 }
 
+/** The usage of each entry of a directory. It comes with the listing, unless the peer is too old. */
+async function usagesIn(path: string, context: FileContext): Promise<({ path: string } & Usage)[]> {
+  const { fs, reading } = context
+  const found: ({ path: string } & Usage)[] = []
+  let after = {}
+  for (;;) {
+    const request = { path, withUsage: true, ...after }
+    const [answer] = await Array.fromAsync(FileClient.askEach(fs, namespaceLs, [request], reading))
+    const { entries, usages, more } = answer![1]
+    if (usages?.length === entries.length)
+      for (const [at, entry] of entries.entries()) found.push({ path: entry.path, ...usages[at]! })
+    else
+      for await (const [entry, usage] of withUsage(entries, context))
+        found.push({ path: entry.path, ...usage })
+    const last = entries.at(-1)
+    if (!more || last === undefined) return found
+    after = { startAfter: last.name }
+  }
+}
+
 /** `shoal fs du`: the usage of each entry of a directory, and the total. */
 export async function showUsage(
   patterns: readonly string[],
   options: { summary?: boolean; bytes?: boolean },
   context: FileContext,
 ): Promise<void> {
-  const { fs, json, reading, expandAll } = context
+  const { json, expandAll } = context
   const size = options.bytes === true ? String : humanBytes
   const all = []
   for await (const [{ path, type }, total] of withUsage(await expandAll(orRoot(patterns)), context)) {
-    const below = options.summary === true || type === 'file' ? [] : await fs.ls(path, reading)
-    const entries = []
-    for await (const [entry, usage] of withUsage(below, context)) entries.push({ path: entry.path, ...usage })
+    const entries = options.summary === true || type === 'file' ? [] : await usagesIn(path, context)
     all.push({ path, ...total, ...(options.summary !== true && { entries }) })
   }
   if (json) {

@@ -39,10 +39,15 @@ export function serveNamespace(ports: FileServicePorts): void {
   handleReads(
     ports,
     namespaceLs,
-    (namespace, { path, startAfter, limit = PAGE_MAX }) => {
+    (namespace, { path, startAfter, limit = PAGE_MAX, withUsage }) => {
       const options = { limit: limit + 1, ...(startAfter !== undefined && { startAfter }) }
       const entries = namespace.list(path, options)
-      return { entries: entries.slice(0, limit), more: entries.length > limit }
+      const more = entries.splice(limit).length > 0
+      return {
+        entries,
+        more,
+        ...(withUsage && { usages: entries.map(entry => namespace.usage(entry.path)) }),
+      }
     },
     ({ entries }) => entries.length,
   )

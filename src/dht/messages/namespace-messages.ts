@@ -37,6 +37,21 @@ const fileStatus = documented({
 /** The metadata of a file or directory, as `ls` and `stat` return it. */
 export type FileEntry = z.infer<typeof fileStatus>
 
+const blockUsage = documented({
+  /** The number of files. */
+  files: count,
+  /** The number of directories. */
+  directories: count,
+  /** The number of blocks. Each partition of a file is one. */
+  blocks: count,
+  /** The size of the files, without replication. */
+  sizeBytes: count,
+  /** The size of all existing replicas. */
+  storedBytes: count,
+})
+/** The result of `fs.usage`. */
+export type Usage = z.infer<typeof blockUsage>
+
 export const namespaceMkdir = message({
   name: 'dht.namespace.mkdir',
   from: 'everyone',
@@ -52,9 +67,16 @@ export const namespaceLs = message({
     /** List only the entries after this name. */
     startAfter: z.string().max(PATH_BYTES_MAX).optional(),
     limit: z.int().min(1).max(PAGE_MAX).optional(),
+    /** Asks for `usages`, one for each entry. A peer of 0.8.0 ignores it. */
+    withUsage: z.boolean().optional(),
     consistency,
   }),
-  reply: z.object({ entries: z.array(fileStatus), more: z.boolean(), asOf }),
+  reply: z.object({
+    entries: z.array(fileStatus),
+    usages: z.array(blockUsage).optional(),
+    more: z.boolean(),
+    asOf,
+  }),
 })
 
 export const namespaceStat = message({
@@ -113,21 +135,6 @@ export const namespaceRm = message({
     index: count,
   }),
 })
-
-const blockUsage = documented({
-  /** The number of files. */
-  files: count,
-  /** The number of directories. */
-  directories: count,
-  /** The number of blocks. Each partition of a file is one. */
-  blocks: count,
-  /** The size of the files, without replication. */
-  sizeBytes: count,
-  /** The size of all existing replicas. */
-  storedBytes: count,
-})
-/** The result of `fs.usage`. */
-export type Usage = z.infer<typeof blockUsage>
 
 export const namespaceUsage = message({
   name: 'dht.namespace.usage',

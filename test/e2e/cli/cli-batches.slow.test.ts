@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { FileClient, namespaceLs, PAGE_MAX } from '../../../src/dht/client.ts'
 import { connect, type Mesh } from '../../../src/node/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 
@@ -98,6 +99,22 @@ test('small and large files are read in the order of their paths', async () => {
   expect(sums[7]).toEqual(await client.fs.checksum('/read/f007'))
   const { entries } = await mesh.json<{ entries: unknown[] }>('fs', 'du', '/read')
   expect(entries[100]).toEqual({ path: '/read/f100', ...(await client.fs.usage('/read/f100')) })
+}, 120_000)
+
+test('du takes the usage of each entry from the pages of the listing', async () => {
+  const source = join(mesh.cwd, 'du')
+  await mkdir(join(source, 'z'), { recursive: true })
+  await writeFile(join(source, 'z/inner'), 'text')
+  for (let at = 0; at < PAGE_MAX; at++) await writeFile(join(source, `f${at}`), '')
+  await client.fs.uploadTree(source, '/du')
+  const last = await client.fs.usage('/du/z')
+  const request = { path: '/du', startAfter: 'g', withUsage: true }
+  expect(await Array.fromAsync(FileClient.askEach(client.fs, namespaceLs, [request], {}))).toMatchObject([
+    [request, { usages: [last] }],
+  ])
+  const { entries } = await mesh.json<{ entries: unknown[] }>('fs', 'du', '/du')
+  expect(entries).toHaveLength(PAGE_MAX + 1)
+  expect(entries.at(-1)).toEqual({ path: '/du/z', ...last, files: 1, sizeBytes: 4 })
 }, 120_000)
 
 test('sync creates and deletes many directories', async () => {
