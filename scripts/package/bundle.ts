@@ -1,6 +1,7 @@
 import { cp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { build, type OutputOptions, type PreRenderedChunk } from 'rolldown'
+import { bundleLazyPackages } from './lazy-packages.ts'
 import { licenceNotices } from './licences.ts'
 import { keepModuleUrls } from './module-urls.ts'
 import { msgpackrWithoutAddon } from './without-addon.ts'
@@ -46,7 +47,7 @@ export async function bundle(dist: string, moreEntries: Record<string, string> =
     platform: 'node',
     external: UNBUNDLED_PACKAGES,
     transform: { target: 'esnext' },
-    plugins: [keepModuleUrls(SOURCES), msgpackrWithoutAddon()],
+    plugins: [bundleLazyPackages(), keepModuleUrls(SOURCES), msgpackrWithoutAddon()],
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     output: { ...READABLE, dir: dist, chunkFileNames: chunkPath },
   })

@@ -1,5 +1,6 @@
+import { createRequire } from 'node:module'
 import { stripVTControlCharacters } from 'node:util'
-import stringWidth from 'string-width'
+import type * as StringWidth from 'string-width'
 import { asOneLine } from './own-colors.ts'
 import { colors } from './terminal.ts'
 
@@ -17,6 +18,10 @@ export type Column<Row> = [
 
 /** Between two columns. */
 const GAP = 2
+/** Characters of one column each, such as those of the `×3` in each line of a listing. */
+const LATIN = /^[ -~À-ÿ]*$/
+
+let stringWidth: typeof StringWidth | undefined
 
 /**
  * A borderless table, which awk can parse. Columns that exceed the terminal's width wrap into a further table that
@@ -82,7 +87,15 @@ function padded(text: string, width: number, isRight: boolean): string {
   return isRight ? spaces + text : text + spaces
 }
 
-/** Beyond ASCII, as for the `×3` in each line of a listing, string-width segments the text, which is slow. */
+/** string-width is slow to load and to segment a text, so only other characters need it. */
 function widthOf(text: string): number {
-  return /^[ -~À-ÿ]*$/.test(text) ? text.length : stringWidth(text)
+  if (LATIN.test(text)) return text.length
+  const plain = stripVTControlCharacters(text)
+  if (LATIN.test(plain)) return plain.length
+  stringWidth ??= loadStringWidth()
+  return stringWidth.default(text)
+}
+
+function loadStringWidth(): typeof StringWidth {
+  return createRequire(import.meta.url)('string-width')
 }
