@@ -95,7 +95,7 @@ export async function trashOf(
 
 /** macOS decomposes the accents in the names that it uploads. */
 function hasText(name: string, filter: string): boolean {
-  return name.normalize().toLowerCase().includes(filter.normalize().toLowerCase())
+  return filter === '' || name.normalize().toLowerCase().includes(filter.normalize().toLowerCase())
 }
 
 /** The first bytes of a file, decompressed, if they are text. */

@@ -1,6 +1,5 @@
 import { posix } from 'node:path'
-import { fallingBackTo } from '../../base/index.ts'
-import type { FileEntry } from '../../dht/client.ts'
+import { FileClient, namespaceStat, type FileEntry } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { TableFormat } from './api-types.ts'
 
@@ -22,11 +21,12 @@ export async function formatOf(
 ): Promise<TableFormat | undefined> {
   if (type === 'file') return formatByName(name)
   const read = { consistency: 'stale', signal } as const
-  // The longer path may exceed the limit.
-  const has = (inner: string): Promise<boolean> =>
-    fs.stat(posix.join(path, inner), read).then(() => true, fallingBackTo(false, 'NOT_FOUND', 'INVALID_PATH'))
-  if (await has('_delta_log')) return 'delta'
-  if (!(await has('_SUCCESS'))) return undefined
+  const [log, success] = [posix.join(path, '_delta_log'), posix.join(path, '_SUCCESS')]
+  // The longer paths may exceed the limit.
+  const how = { ...read, ignored: ['NOT_FOUND', 'INVALID_PATH'] } as const
+  const found = FileClient.askEach(fs, namespaceStat, [{ path: log }, { path: success }], how)
+  const [marker] = await Array.fromAsync(found, ([request]) => request.path)
+  if (marker !== success) return marker === log ? 'delta' : undefined
   for (let folder = path; ;) {
     const entries = await fs.ls(folder, { ...read, limit: NAMES_SCANNED_MAX })
     const first = entries.find(each => !/^[._]/.test(each.name))
