@@ -90,7 +90,14 @@ export const COMMAND_CASES: Cases = {
   'shoal fs chmod': shoal(files.directory, 'fs chmod -R 750 %', 'FileSystem.setAttributes'),
   'shoal fs chmod: glob': shoal(files.filesToChange, 'fs chmod 640 %/*'),
   'shoal fs chown': shoal(files.directory, 'fs chown -R ada %', 'FileSystem.setAttributes'),
-  'shoal fs setrep': shoal(files.filesToChange, 'fs setrep -R 2 %', 'FileSystem.setReplication'),
+  'shoal fs setrep': on(
+    files.filesToChange,
+    async (path, lab) => {
+      await lab.shoal('fs', 'setrep', '-R', '2', path)
+      await files.untilReplicas(2, path, lab)
+    },
+    'FileSystem.setReplication',
+  ),
   'shoal fs trash': shoal(files.trash, 'fs trash', 'FileSystem.trash'),
   'shoal fs undelete': shoal(files.trash, 'fs undelete %', 'FileSystem.undelete'),
   'shoal fs expunge': shoal(files.trash, 'fs expunge', 'FileSystem.expunge'),
@@ -143,7 +150,7 @@ export const COMMAND_CASES: Cases = {
   'shoal job': shoal(state.endedJob, 'job % --timeline', 'Mesh.jobHistory'),
   'shoal job: --events': shoal(state.endedJob, 'job % --events', 'Mesh.jobEvents'),
   'shoal job: --output': shoal(state.endedRun, 'job % --output', 'Mesh.runOutput'),
-  'shoal job result': shoal(jobWithResult, 'job result %', 'DetachedJob.result'),
+  'shoal job result': shoal(jobWithResult, 'job result %', 'DetachedJob.result: as text'),
   'shoal schedule': shoal(state.schedules, 'schedule', 'Mesh.schedules'),
   'shoal schedule list': shoal(state.schedules, 'schedule list', 'Mesh.schedules'),
   'shoal schedule export': shoal(state.schedules, 'schedule export LOCAL'),

@@ -1,9 +1,17 @@
-import { on, type Cases } from './case.ts'
+import { on, type Case, type Cases, type Input } from './case.ts'
 import * as the from './file-inputs.ts'
 import { drain, type Lab } from './lab.ts'
 
 /** More lines than any input has. */
 export const ALL_LINES = 10_000_000
+
+type Copy = `${'upload' | 'download' | 'cp'}${'' | 'Tree'}`
+
+/** Copies the input to a new path. */
+function copying(source: Input<string>, method: Copy, baseline: string): Case {
+  const isToDisk = method.startsWith('download')
+  return on(source, (path, lab) => lab.fs[method](path, isToDisk ? lab.local() : lab.path()), baseline)
+}
 
 async function readEach(paths: readonly string[], read: (path: string) => Promise<unknown>): Promise<void> {
   await the.many(paths.length, index => read(paths[index] ?? ''))
@@ -29,41 +37,17 @@ export const FILE_CASES: Cases = {
     },
     'FileSystem.put',
   ),
-  'FileSystem.upload': on(
-    the.localFile,
-    (local, lab) => lab.fs.upload(local, lab.path()),
-    'Node: copy a file',
-  ),
-  'FileSystem.uploadTree': on(
-    the.localSmallFiles,
-    (local, lab) => lab.fs.uploadTree(local, lab.path()),
-    'Node: copy files',
-  ),
-  'FileSystem.uploadTree: directories': on(
-    the.localTree,
-    (local, lab) => lab.fs.uploadTree(local, lab.path()),
-    'FileSystem.uploadTree',
-  ),
+  'FileSystem.upload': copying(the.localFile, 'upload', 'Node: copy a file'),
+  'FileSystem.uploadTree': copying(the.localSmallFiles, 'uploadTree', 'Node: copy files'),
+  'FileSystem.uploadTree: directories': copying(the.localTree, 'uploadTree', 'FileSystem.uploadTree'),
   'FileSystem.get': on(the.file, (path, { fs }) => drain(fs.get(path)), 'Node: read a file'),
   'FileSystem.get: partitions': on(the.manyBlocks, (path, { fs }) => drain(fs.get(path))),
   'FileSystem.get: files': on(smallPaths, (paths, { fs }) => readEach(paths, path => drain(fs.get(path)))),
-  'FileSystem.download': on(the.file, (path, lab) => lab.fs.download(path, lab.local()), 'Node: copy a file'),
-  'FileSystem.downloadTree': on(
-    the.smallFiles,
-    (path, lab) => lab.fs.downloadTree(path, lab.local()),
-    'Node: copy files',
-  ),
-  'FileSystem.downloadTree: directories': on(
-    the.tree,
-    (path, lab) => lab.fs.downloadTree(path, lab.local()),
-    'FileSystem.downloadTree',
-  ),
-  'FileSystem.cp': on(the.file, (path, lab) => lab.fs.cp(path, lab.path()), 'FileSystem.upload'),
-  'FileSystem.cpTree': on(
-    the.smallFiles,
-    (path, lab) => lab.fs.cpTree(path, lab.path()),
-    'FileSystem.uploadTree',
-  ),
+  'FileSystem.download': copying(the.file, 'download', 'Node: copy a file'),
+  'FileSystem.downloadTree': copying(the.smallFiles, 'downloadTree', 'Node: copy files'),
+  'FileSystem.downloadTree: directories': copying(the.tree, 'downloadTree', 'FileSystem.downloadTree'),
+  'FileSystem.cp': copying(the.file, 'cp', 'FileSystem.upload'),
+  'FileSystem.cpTree': copying(the.smallFiles, 'cpTree', 'FileSystem.uploadTree'),
   'FileSystem.text': on(the.gzipFile, (path, { fs }) => drain(fs.text(path)), 'FileSystem.get'),
   'FileSystem.head': on(the.file, (path, { fs }) => fs.head(path, ALL_LINES), 'FileSystem.get'),
   'FileSystem.tail': on(the.file, (path, { fs }) => fs.tail(path, ALL_LINES), 'FileSystem.get'),
@@ -94,9 +78,10 @@ export const FILE_CASES: Cases = {
   'FileSystem.setAttributes': on(the.directory, (path, { fs }) =>
     fs.setAttributes(path, { mode: 0o750, recursive: true }),
   ),
-  'FileSystem.setReplication': on(the.filesToChange, (path, { fs }) =>
-    fs.setReplication(path, 2, { recursive: true }),
-  ),
+  'FileSystem.setReplication': on(the.filesToChange, async (path, lab) => {
+    await lab.fs.setReplication(path, 2, { recursive: true })
+    await the.untilReplicas(2, path, lab)
+  }),
   'FileSystem.mv': on(the.filesToChange, (path, lab) => lab.fs.mv(path, lab.path())),
   'FileSystem.rename': on(the.filesToChange, (path, lab) => lab.fs.rename(path, lab.path())),
   'FileSystem.rm': on(the.filesToChange, (path, { fs }) => fs.rm(path, { recursive: true, skipTrash: true })),

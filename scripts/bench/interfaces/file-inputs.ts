@@ -139,3 +139,11 @@ export const snapshots: Input<string> = kept(
 export function pathsOf(files: Input<string>): Input<string[]> {
   return from(files, async (path, lab) => (await lab.fs.ls(path)).map(entry => entry.path))
 }
+
+/** Peers delete surplus replicas in the background. Without this wait, a case would count that work only while it happens to run. */
+export async function untilReplicas(count: number, path: string, lab: Lab): Promise<void> {
+  await lab.until(async () => {
+    const { sizeBytes, storedBytes } = await lab.fs.usage(path)
+    return storedBytes <= count * sizeBytes
+  })
+}

@@ -18,6 +18,10 @@ export const MESH_CASES: Cases = {
   'Mesh.jobHistory': on(the.endedJob, (id, { mesh }) => mesh.jobHistory(id)),
   'DetachedJob.status': on(the.endedJob, (id, { mesh }) => mesh.detachedJob(id).status()),
   'DetachedJob.result': on(the.jobWithResult, job => job.result()),
+  // The command formats each row, and JSON is the cheapest way in which a program could.
+  'DetachedJob.result: as text': on(the.jobWithResult, async job =>
+    Buffer.from(JSON.stringify(await job.result())),
+  ),
   'Mesh.cachedDatasets': on(the.cached, (_, { mesh }) => mesh.cachedDatasets()),
   'Mesh.runOutput': on(the.endedRun, (id, { mesh }) => drain(mesh.runOutput(id))),
   'Mesh.schedules': on(the.schedules, (_, { mesh }) => mesh.schedules()),

@@ -1,5 +1,5 @@
-import type { DetachedJob } from '../../../src/index.ts'
-import { fresh, from, on, type Cases } from './case.ts'
+import type { DetachedJob, RDD } from '../../../src/index.ts'
+import { fresh, from, on, type Case, type Cases, type Input } from './case.ts'
 import * as files from './file-inputs.ts'
 import { drain } from './lab.ts'
 import * as the from './row-inputs.ts'
@@ -12,6 +12,11 @@ const ALL = 100_000_000
 const add = (a: number, b: number): number => a + b
 const ignore = (): void => {}
 const result = async (job: Promise<DetachedJob<unknown>>): Promise<unknown> => await (await job).result()
+
+/** Its baseline is the same save, not detached. */
+function detachedSave<Row>(input: Input<RDD<Row>>, save: the.Save | 'saveAsTextFile', variant = ''): Case {
+  return on(input, (rdd, lab) => result(rdd.detached()[save](lab.path())), `RDD.${save}${variant}`)
+}
 
 const tenth = from(the.distinctNumbers, async rdd => ({ rdd, count: Math.ceil((await rdd.count()) / 10) }))
 /** A connection remembers the bad records of the files that it has read. */
@@ -229,34 +234,14 @@ export const RDD_CASES: Cases = {
   'DetachedActions.forEachPartition': on(the.numbers, rdd =>
     result(rdd.detached().forEachPartition(values => values.forEach(ignore))),
   ),
-  'DetachedActions.saveAsTextFile': on(
-    the.partitions,
-    (rdd, lab) => result(rdd.detached().saveAsTextFile(lab.path())),
-    'RDD.saveAsTextFile: partitions',
-  ),
-  'DetachedActions.saveAsObjectFile': on(
-    the.rows,
-    (rdd, lab) => result(rdd.detached().saveAsObjectFile(lab.path())),
-    'RDD.saveAsObjectFile',
-  ),
+  'DetachedActions.saveAsTextFile': detachedSave(the.partitions, 'saveAsTextFile', ': partitions'),
+  'DetachedActions.saveAsObjectFile': detachedSave(the.rows, 'saveAsObjectFile'),
   'DetachedActions.saveAsBinaryFiles': on(
     the.namedContents,
     (rdd, lab) => result(rdd.detached().saveAsBinaryFiles(lab.path())),
     'RDD.saveAsBinaryFiles',
   ),
-  'DetachedActions.saveAsJsonLines': on(
-    the.rows,
-    (rdd, lab) => result(rdd.detached().saveAsJsonLines(lab.path())),
-    'RDD.saveAsJsonLines',
-  ),
-  'DetachedActions.saveAsCsv': on(
-    the.rows,
-    (rdd, lab) => result(rdd.detached().saveAsCsv(lab.path())),
-    'RDD.saveAsCsv',
-  ),
-  'DetachedActions.saveAsParquet': on(
-    the.rows,
-    (rdd, lab) => result(rdd.detached().saveAsParquet(lab.path())),
-    'RDD.saveAsParquet',
-  ),
+  'DetachedActions.saveAsJsonLines': detachedSave(the.rows, 'saveAsJsonLines'),
+  'DetachedActions.saveAsCsv': detachedSave(the.rows, 'saveAsCsv'),
+  'DetachedActions.saveAsParquet': detachedSave(the.rows, 'saveAsParquet'),
 }

@@ -59,7 +59,7 @@ export const wideRows: Input<RDD<Record<string, number>>> = fresh(100, 'columns'
     .map(id => Object.fromEntries(Array.from({ length: count }, (_, at) => [`c${at}`, id * at]))),
 )
 
-type Save = 'saveAsCsv' | 'saveAsJsonLines' | 'saveAsObjectFile' | 'saveAsParquet'
+export type Save = 'saveAsCsv' | 'saveAsJsonLines' | 'saveAsObjectFile' | 'saveAsParquet'
 
 function saved<Row>(source: Input<RDD<Row>>, save: Save): Input<string> {
   return kept(
