@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -57,4 +58,16 @@ test('a table pads wide characters by their width, and takes more rows than a ca
     ]),
   ).toEqual(['NAME      N', '東京都    1', 'a       100'])
   expect(linesOf(Array.from({ length: 150_000 }, (_, n) => ['a', n])).at(-1)).toBe('a     149999')
+})
+
+test('a table loads string-width only for a cell that needs it', () => {
+  const program = `
+    import { registerHooks } from 'node:module'
+    let isLoaded = false
+    registerHooks({ resolve: (name, context, next) => ((isLoaded ||= name === 'string-width'), next(name, context)) })
+    const { table } = await import(${JSON.stringify(new URL('../../../src/cli/terminal/table.ts', import.meta.url))})
+    process.stdout.write(['×3', '東京都'].map(cell => (table([cell], [['A', String]]), isLoaded)).join())`
+  expect(execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })).toBe(
+    'false,true',
+  )
 })
