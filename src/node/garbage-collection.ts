@@ -36,6 +36,14 @@ export function growHeaps(memoryBytes: number): void {
 }
 
 /**
+ * Keeps the hidden classes that optimised code depends on while a worker is busy. Between two tasks, those of rows and
+ * writers have no instances, so each major collection would discard the code with them.
+ */
+export function keepHiddenClasses(): void {
+  setFlagsFromString(`--retain-maps-for-n-gc=${HIDDEN_CLASS_COLLECTIONS}`)
+}
+
+/**
  * The environment that gives workers a compile cache of their own. They load DuckDB and other modules after `growHeaps`,
  * so in a shared cache, workers and clients would reject and overwrite each other's entries at every start.
  * @param memoryBytes Their peer's memory budget.
@@ -54,6 +62,9 @@ const GROWING_PERCENT = 300
 /** The growth on peers with less than `SMALL_BYTES` of memory. */
 const SMALL_GROWING_PERCENT = 100
 const SMALL_BYTES = 2 ** 30
+
+/** The major collections that an unused hidden class survives, unless they shrink the heap. V8's default is 2. */
+const HIDDEN_CLASS_COLLECTIONS = 32
 
 /** V8's own maximum on 64-bit machines. */
 const WORKER_SEMI_SPACE_MIB = 16

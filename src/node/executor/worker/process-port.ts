@@ -6,7 +6,7 @@ import { moduleBeside } from '../../../base/index.ts'
 import { collectGarbage } from '../../../base/process/garbage.ts'
 import { largestGrantBytes } from '../../../rdd/worker.ts'
 import { raiseOomScore } from '../../child-processes.ts'
-import { growHeaps } from '../../garbage-collection.ts'
+import { growHeaps, keepHiddenClasses } from '../../garbage-collection.ts'
 import { HeapShrinker } from './heap-shrinker.ts'
 import { MessagePipe } from './message-pipe.ts'
 import { watchdogRecorder } from './profiling/watchdog-recorder.ts'
@@ -87,6 +87,7 @@ export async function processPort(): Promise<WorkerPort> {
   // A thread that starts under changed V8 flags cannot use Node's cached code, and takes three times as long.
   await online
   growHeaps(totalBytes)
+  keepHiddenClasses()
   return {
     settings,
     cells,
