@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
-import { collectGarbage } from '../../base/process/garbage.ts'
+import { droppedBuffers } from '../../base/process/garbage.ts'
 import { rowSelection } from '../../rows/selection.ts'
 import { withoutPeer, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { areCostly } from '../udf/trial.ts'
@@ -21,9 +21,6 @@ import { addProfiles } from '../../rdd/plan/schema/step-profile.ts'
 /** The rest of a task's memory is left to the operators downstream of the fragment. */
 const CHARGED_FRACTION_MAX = 3 / 4
 
-/** V8 lets over 64 MiB of dead buffers accumulate. Under memory pressure, a task collects after this many bytes. */
-const GARBAGE_BYTES_MAX = 8 * 2 ** 20
-
 /** The task source for one partition of an SQL fragment. DuckDB is loaded on first use. */
 export function fragmentSource(
   task: TaskContext,
@@ -36,12 +33,8 @@ export function fragmentSource(
   const held = task.reservation(operator)
   let grantedBytes = 0
   let isEconomizing = false
-  let garbageBytes = 0
   const passed = (bytes: number): void => {
-    garbageBytes += bytes
-    if (!isEconomizing || garbageBytes < GARBAGE_BYTES_MAX) return
-    garbageBytes = 0
-    collectGarbage('young')
+    if (isEconomizing) droppedBuffers(bytes)
   }
   const host: FragmentHost = {
     partition,

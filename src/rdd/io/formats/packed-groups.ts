@@ -1,3 +1,4 @@
+import { droppedBuffers } from '../../../base/process/garbage.ts'
 import { decodeRows, encodeRows } from '../../../rows/index.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
 import { BATCH_BYTES, RowPacker, unpackRows, type Packed } from './packed-rows.ts'
@@ -68,6 +69,7 @@ function* rowGroupChunks(
   const bytes = encodeRows([group])
   for (let at = 0; at < bytes.length; at += BATCH_BYTES)
     yield [{ piece: bytes.subarray(at, at + BATCH_BYTES), isLast: at + BATCH_BYTES >= bytes.length }]
+  droppedBuffers(bytes.length)
 }
 
 /** Yields rows and `PackedGroup`s, for `parquetBytes`. */
@@ -81,9 +83,15 @@ export function unpackGroups(): StreamFunction {
           continue
         }
         held.push(element.piece)
-        if (element.isLast)
-          yield decodeRows(Buffer.concat(held.splice(0))).map(group => new PackedGroup(group as EncodedGroup))
+        if (element.isLast) yield decodedGroups(held.splice(0))
       }
     }
   }
+}
+
+function decodedGroups(pieces: readonly Uint8Array[]): PackedGroup[] {
+  const bytes = Buffer.concat(pieces)
+  // Before the decoder makes its copy, which would survive the collection.
+  droppedBuffers(bytes.length)
+  return decodeRows<EncodedGroup>(bytes).map(group => new PackedGroup(group))
 }

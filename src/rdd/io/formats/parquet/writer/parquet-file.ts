@@ -6,6 +6,8 @@ import { INSTANT_KEY } from '../parquet-types.ts'
 import type { RowGroup, SchemaElement } from './metadata.ts'
 
 const MAGIC = Buffer.from('PAR1')
+/** A shorter column chunk is cheaper to copy than to pass on by itself. */
+const UNCOPIED_BYTES_MIN = 256 * 1024
 
 /** Lays out row groups as a Parquet file. Its methods return the next bytes of the file. */
 export class ParquetLayout {
@@ -23,7 +25,7 @@ export class ParquetLayout {
   /** @param group Its columns are those of the schema, in order. */
   add({ rows, columns }: EncodedGroup): Uint8Array[] {
     const chunks = [...columns.values()].flatMap(column => column.chunks)
-    const bytes = Buffer.concat([...this.#head(), ...chunks.map(chunk => chunk.bytes)])
+    const pieces = piecesOf([...this.#head(), ...chunks.map(chunk => chunk.bytes)])
     const group: RowGroup = { columns: [], total_byte_size: 0n, num_rows: BigInt(rows) }
     for (const { meta } of chunks) {
       const start = this.#offset
@@ -34,9 +36,7 @@ export class ParquetLayout {
       this.#offset += meta.total_compressed_size
     }
     this.#groups.push(group)
-    return Array.from({ length: Math.ceil(bytes.length / PIECE_BYTES) }, (_, at) =>
-      bytes.subarray(at * PIECE_BYTES, (at + 1) * PIECE_BYTES),
-    )
+    return pieces
   }
 
   finish(): Uint8Array {
@@ -58,4 +58,22 @@ export class ParquetLayout {
   #head(): Uint8Array[] {
     return this.#groups.length === 0 ? [MAGIC] : []
   }
+}
+
+/** The same bytes in pieces of at most `PIECE_BYTES`, none of them empty. Only adjacent short parts are copied. */
+function piecesOf(parts: readonly Uint8Array[]): Uint8Array[] {
+  const pieces: Uint8Array[] = []
+  const short: Uint8Array[] = []
+  const cut = (bytes: Uint8Array): void => {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) pieces.push(bytes.subarray(at, at + PIECE_BYTES))
+  }
+  for (const part of parts) {
+    if (part.length < UNCOPIED_BYTES_MIN) short.push(part)
+    else {
+      cut(Buffer.concat(short.splice(0)))
+      cut(part)
+    }
+  }
+  cut(Buffer.concat(short))
+  return pieces
 }
