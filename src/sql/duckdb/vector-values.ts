@@ -128,14 +128,15 @@ function strings(
 ): string[] {
   const inlined = textDecoderOf(words)
   let run = { text: inlined, start: 0, last: -1 }
-  const values: string[] = []
+  // V8 would move a literal to the old generation, where it keeps its strings alive long after their chunk.
+  const values = new Array<string>(rows.length)
   /** The first row of each run, by the low half of its pointer. The values of a dictionary repeat their pointers. */
   const firstRows = new Map<number, number>()
   for (let index = 0; index < rows.length; index++) {
     const row = rows[index]!
     const length = words[4 * row]!
     if (length <= INLINED_BYTES_MAX) {
-      values.push(inlined(ENTRY_BYTES * row + 4, ENTRY_BYTES * row + 4 + length))
+      values[index] = inlined(ENTRY_BYTES * row + 4, ENTRY_BYTES * row + 4 + length)
       continue
     }
     const pointer = words[4 * row + 2]!
@@ -143,7 +144,7 @@ function strings(
       const earlier = firstRows.get(pointer | 0)
       const other = earlier === undefined ? -1 : 4 * rows[earlier]!
       if (earlier !== undefined && words[other] === length && words[other + 3] === words[4 * row + 3]) {
-        values.push(values[earlier]!)
+        values[index] = values[earlier]!
         continue
       }
       firstRows.set(pointer | 0, index)
@@ -155,7 +156,7 @@ function strings(
         ascii === undefined ? textDecoderOf(bytes) : (from: number, to: number) => ascii.slice(from, to)
       run = { text, start: pointer, last }
     }
-    values.push(run.text(pointer - run.start, pointer - run.start + length))
+    values[index] = run.text(pointer - run.start, pointer - run.start + length)
   }
   return values
 }

@@ -55,24 +55,16 @@ export function isTemporalKind(kind: ColumnKind): boolean {
 
 /** @param temporal Otherwise `Temporal` values are text. */
 export function scalarKind(value: unknown, temporal = false): ScalarKind | null {
-  switch (typeof value) {
-    case 'number':
-      return Number.isSafeInteger(value) ? 'whole' : 'number'
-    case 'bigint':
-      return 'bigint'
-    case 'boolean':
-      return 'boolean'
-    case 'string':
-      return 'string'
-    case 'object':
-      if (value === null) return null
-      if (value instanceof Date) return 'date'
-      if (value instanceof Uint8Array) return 'bytes'
-      if (temporal && isTemporalTime(value)) return temporalKind(value)
-      return textOf(value) === undefined ? 'object' : 'text'
-    default:
-      return null
-  }
+  // V8 compiles these comparisons to tests of the value, but a `switch` to a call that makes the name of its type.
+  if (typeof value === 'string') return 'string'
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? 'whole' : 'number'
+  if (typeof value === 'bigint') return 'bigint'
+  if (typeof value === 'boolean') return 'boolean'
+  if (typeof value !== 'object' || value === null) return null
+  if (value instanceof Date) return 'date'
+  if (value instanceof Uint8Array) return 'bytes'
+  if (temporal && isTemporalTime(value)) return temporalKind(value)
+  return textOf(value) === undefined ? 'object' : 'text'
 }
 
 function temporalKind(value: TemporalTime): ScalarKind {

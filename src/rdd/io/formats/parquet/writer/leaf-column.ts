@@ -90,10 +90,10 @@ export class LeafColumn {
   addText(text: string): void {
     const units = text.length
     const at = this.reserve(4 + (units > MEASURED_TEXT_UNITS ? Buffer.byteLength(text) : 3 * units))
-    const { bytes } = this
-    const isCopied = units <= SHORT_TEXT_UNITS && copyAscii(text, bytes, at + 4)
-    const sizeBytes = isCopied ? units : bytes.write(text, at + 4)
-    this.view.setUint32(at, sizeBytes, true)
+    const { view } = this
+    const isCopied = units <= SHORT_TEXT_UNITS && copyAscii(text, view, at + 4)
+    const sizeBytes = isCopied ? units : this.bytes.write(text, at + 4)
+    view.setUint32(at, sizeBytes, true)
     this.length = at + 4 + sizeBytes
   }
 
@@ -103,13 +103,23 @@ export class LeafColumn {
   }
 }
 
-/** False if the text is not ASCII. */
-function copyAscii(text: string, bytes: Buffer, at: number): boolean {
+/** Stores four characters at a time. False if the text is not ASCII. */
+function copyAscii(text: string, view: DataView, at: number): boolean {
+  const { length } = text
   let all = 0
-  for (let i = 0; i < text.length; i++) {
+  let i = 0
+  for (; i + 4 <= length; i += 4) {
+    const a = text.charCodeAt(i)
+    const b = text.charCodeAt(i + 1)
+    const c = text.charCodeAt(i + 2)
+    const d = text.charCodeAt(i + 3)
+    all |= a | b | c | d
+    view.setInt32(at + i, a | (b << 8) | (c << 16) | (d << 24), true)
+  }
+  for (; i < length; i++) {
     const unit = text.charCodeAt(i)
     all |= unit
-    bytes[at + i] = unit
+    view.setUint8(at + i, unit)
   }
   return all < 0x80
 }
