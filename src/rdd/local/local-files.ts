@@ -172,7 +172,10 @@ export class LocalFiles implements FileResolver {
       file,
       unnamed: [...namesOf(named), ...file.split('/').slice(named.split('/').length)],
     })
-    const matches = [...this.#contents.keys()].filter(isFile).flatMap(file => {
+    // Node's patterns have no escapes, so an escaped name would still match as a glob.
+    const isEscapedName = path !== plain && !isPattern(path)
+    const candidates = isEscapedName ? [] : [...this.#contents.keys()].filter(isFile)
+    const matches = candidates.flatMap(file => {
       const named = directoriesOf(file).findLast(each => matchesGlob(each, path))
       return named === undefined ? [] : below(named, file)
     })

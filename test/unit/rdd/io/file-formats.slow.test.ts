@@ -48,6 +48,8 @@ describe('sources', () => {
     expect(await local.textFile('/a*').collect()).toEqual(['1', '2'])
     expect(await local.textFile('/b,/a*').collect()).toEqual(['3', '1', '2'])
     expect(await local.textFile('/{b,a1}').collect()).toHaveLength(2)
+    expect(await local.textFile('/a[12]').collect()).toEqual(['1', '2'])
+    await expect(local.textFile('/\\{b\\}').collect()).rejects.toMatchObject({ code: 'NOT_FOUND' })
     expect(await local.textFile(['/c,d', '/b']).collect()).toEqual(['4', '3'])
     await expect(local.textFile('/z*').collect()).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
