@@ -62,7 +62,8 @@ export async function refuseAmbiguous(
   if (literal === names) return
   const named = new Set(await expand(literal.join('/')))
   if (matches.length === 0 ? named.size === 0 : matches.every(path => named.has(path))) return
-  const [path, asName] = [spelled(pattern), spelled(literal.join('/'))]
+  const path = spelled(pattern)
+  const asName = spelled(literal.join('/'))
   // Empty alternatives change the spelling of a pattern, but not its matches.
   const asGlob = spelled(names.with(first, `${names[first]}{,}`).join('/'))
   const reason =

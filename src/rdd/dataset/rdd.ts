@@ -1990,7 +1990,7 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 }
 
-/** Takes an array, because a call has room for only so many arguments. */
+/** Takes an array, because spreading a long one into a call would overflow the stack. */
 export function unionOf<T>(first: RDD<unknown>, others: readonly RDD<unknown>[]): RDD<T> {
   const all = [first, ...others].map(insideOf)
   const typeSources = new Set(all.flatMap(each => [...(each.typeSources ?? [undefined])]))

@@ -21,7 +21,8 @@ export async function formatOf(
 ): Promise<TableFormat | undefined> {
   if (type === 'file') return formatByName(name)
   const read = { consistency: 'stale', signal } as const
-  const [log, success] = [posix.join(path, '_delta_log'), posix.join(path, '_SUCCESS')]
+  const log = posix.join(path, '_delta_log')
+  const success = posix.join(path, '_SUCCESS')
   // The longer paths may exceed the limit.
   const how = { ...read, ignored: ['NOT_FOUND', 'INVALID_PATH'] } as const
   const found = FileClient.askEach(fs, namespaceStat, [{ path: log }, { path: success }], how)
