@@ -4,6 +4,7 @@ import {
   isUnsplittable,
   raceAbort,
   ShoalError,
+  sleep,
   withDeadline,
   type AbortOptions,
   inParallel,
@@ -17,6 +18,9 @@ import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
 import { RemovalQueue } from './removal-queue.ts'
 import { uploadFile } from './upload.ts'
 import type { SkipOptions } from '../../base/hidden-files.ts'
+
+/** The kernel's clock for the times of files lags by up to one tick. */
+const CLOCK_TICK_MS = 10
 
 /** Where the bytes of a local file are in the mesh. */
 interface StoredAt {
@@ -99,6 +103,7 @@ export class SessionFiles {
     options: AbortOptions & SkipOptions = {},
   ): Promise<StoredLocal[]> {
     const files = await localFiles(path, options)
+    await waitUntilChangesShow(files, options)
     const places = new Map<LocalVersion, StoredAt>()
     await inParallel(batchesOf(files), SESSION_FILES.uploadsAtOnce, options.signal, async (batch, signal) => {
       const missing = batch.filter(file => !this.#uploads.has(keyOf(file, format)))
@@ -269,6 +274,18 @@ function sizeOf(files: readonly LocalVersion[]): number {
 
 function keyOf({ path, version, changedMs }: LocalVersion, format: FileFormat): string {
   return `${path} ${version} ${changedMs} ${format}`
+}
+
+/**
+ * Some file systems keep whole seconds, and FAT even ones. A second write within that step leaves all times as they are,
+ * so a copy made before the step has ended could be stale without a sign.
+ */
+async function waitUntilChangesShow(files: readonly LocalVersion[], options: AbortOptions): Promise<void> {
+  const coarse = files.filter(({ changedMs }) => changedMs % 1000 === 0)
+  const latestMs = coarse.reduce((latest, { changedMs }) => Math.max(latest, changedMs), 0)
+  const stepMs = latestMs % 2000 === 0 ? 2000 : 1000
+  const leftMs = Math.min(latestMs + stepMs - Date.now(), stepMs)
+  if (leftMs > 0) await sleep(leftMs + CLOCK_TICK_MS, options)
 }
 
 /** Groups small files into batches. Each larger file is its own batch. */
