@@ -36,7 +36,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { rows: '*' },
     { base: '*' },
   ],
-  'src/base': [{ content: '*', process: '*', time: '*' }],
+  'src/base': [{ charts: '*', content: '*', process: '*', time: '*' }],
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },

@@ -1,4 +1,4 @@
-import { colorOf, hasLegend, hasSlantedLabels, type Axis, type Chart } from './chart.ts'
+import { colorOf, hasLegend, hasSlantedLabels, type Axis, type Chart } from '../../../base/charts/chart.ts'
 
 const SCALES: Record<Axis['scale'], object> = {
   linear: { type: 'quantitative' },

@@ -1,6 +1,6 @@
 import { graphlib, layout } from '@dagrejs/dagre'
 import { counted } from '../../../base/units.ts'
-import { CHAR_PIXELS } from './chart.ts'
+import { CHAR_PIXELS } from '../../../base/charts/chart.ts'
 import type { Box, Dag } from './dag.ts'
 import { element, type Markup } from './markup.ts'
 import { shortened } from './showable.ts'

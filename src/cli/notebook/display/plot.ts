@@ -4,9 +4,10 @@ import { asDate, isTemporalTime } from '../../../base/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
-import { chartSvg } from './chart-svg.ts'
+import { chartSvg } from '../../../base/charts/chart-svg.ts'
 import { chartVegaLite } from './chart-vega-lite.ts'
-import { MARKS, type Axis, type Chart, type Mark, type Point } from './chart.ts'
+import { MARKS, type Axis, type Chart, type Mark, type Point } from '../../../base/charts/chart.ts'
+import { element } from './markup.ts'
 import { textOf } from './rows-table.ts'
 import { shortened, SHOW, type Showable } from './showable.ts'
 
@@ -63,7 +64,7 @@ export function plot(data: readonly object[], options: PlotOptions = {}): Showab
     [SHOW]: () => ({
       // JupyterLab 4 draws version 5, and not 6.
       'application/vnd.vegalite.v5+json': chartVegaLite(chart),
-      'image/svg+xml': chartSvg(chart),
+      'image/svg+xml': chartSvg(chart, element).text,
       'text/plain': `a chart of ${counted(chart.points.length, 'value')}`,
     }),
   }

@@ -1,4 +1,4 @@
-/** A chart as plain data: what `plot` makes of rows, and what is drawn as Vega-Lite and as SVG. */
+/** A chart as plain data: what notebooks and the web UI make of rows. Browsers load the files of this folder. */
 export interface Chart {
   mark: Mark
   title: string | undefined

@@ -1,8 +1,7 @@
-import { maxOf } from '../../../base/arrays.ts'
+import { maxOf } from '../arrays.ts'
+import { truncate } from '../printable.ts'
 import { scaleOf, type Scale } from './chart-scale.ts'
 import { CHAR_PIXELS, colorOf, hasLegend, hasSlantedLabels, type Chart } from './chart.ts'
-import { element, type Markup } from './markup.ts'
-import { shortened } from './showable.ts'
 
 const LABEL_CHARS_MAX = 20
 const LINE_PIXELS = 16
@@ -13,8 +12,19 @@ interface Frame {
   y: Scale['at']
 }
 
-/** A static rendering for viewers without scripts: GitHub, exported HTML, print. */
-export function chartSvg(chart: Chart): string {
+type Child<Node> = Node | string | Child<Node>[]
+
+/** Makes an element of SVG. It must treat strings as text, because labels are users' data. */
+type Element<Node> = (
+  name: string,
+  attributes: Record<string, string | number>,
+  ...children: Child<Node>[]
+) => Node
+
+/** A rendering that needs no scripts or styles, so that it also shows on GitHub, in exported HTML and in print. */
+export function chartSvg<Node>(chart: Chart, element: Element<Node>): Node {
+  const text = (words: string, x: number, y: number, anchor: string, degrees = 0): Node =>
+    element('text', textPlace(x, y, anchor, degrees), words)
   const { width, height, points, series, title = '' } = chart
   const xs = scaleOf(
     chart.x,
@@ -71,21 +81,21 @@ export function chartSvg(chart: Chart): string {
       element(
         'g',
         { fill: colorOf(i) },
-        marks(chart, i, frame),
+        marks(chart, i, frame, element),
         hasLegend(chart) ? text(`● ${short(name)}`, width + 12, 8 + i * LINE_PIXELS, 'start') : [],
       ),
     ),
-  ).text
+  )
 }
 
-function marks(chart: Chart, index: number, frame: Frame): Markup[] {
+function marks<Node>(chart: Chart, index: number, frame: Frame, element: Element<Node>): Node[] {
   const places = chart.points
     .filter(point => point.series === chart.series[index])
     .map(point => ({ x: frame.x(point.x), y: frame.y(point.y) }))
     .toSorted((a, b) => a.x - b.x)
   const ground = chart.y.scale === 'log' ? chart.height : frame.y(0)
   const path = `M${places.map(({ x, y }) => `${x} ${y}`).join('L')}`
-  const dots = (): Markup[] => places.map(({ x, y }) => element('circle', { cx: x, cy: y, r: 3 }))
+  const dots = (): Node[] => places.map(({ x, y }) => element('circle', { cx: x, cy: y, r: 3 }))
   switch (chart.mark) {
     case 'point':
       return dots()
@@ -111,17 +121,13 @@ function marks(chart: Chart, index: number, frame: Frame): Markup[] {
   }
 }
 
-function text(words: string, x: number, y: number, anchor: string, degrees = 0): Markup {
-  return element(
-    'text',
-    {
-      x,
-      y: rounded(y),
-      'text-anchor': anchor,
-      ...(degrees !== 0 && { transform: `rotate(${degrees} ${x} ${y})` }),
-    },
-    words,
-  )
+function textPlace(x: number, y: number, anchor: string, degrees: number): Record<string, string | number> {
+  return {
+    x,
+    y: rounded(y),
+    'text-anchor': anchor,
+    ...(degrees !== 0 && { transform: `rotate(${degrees} ${x} ${y})` }),
+  }
 }
 
 function widest(labels: readonly string[]): number {
@@ -129,7 +135,7 @@ function widest(labels: readonly string[]): number {
 }
 
 function short(label: string): string {
-  return shortened(label, LABEL_CHARS_MAX)
+  return truncate(label, LABEL_CHARS_MAX)
 }
 
 function rounded(pixels: number): number {
