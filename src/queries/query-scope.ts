@@ -10,6 +10,7 @@ import {
   restrictToTables,
   tokensOf,
   watchInputs,
+  withEarlierEffects,
   type QueryInput,
 } from '../sql/serving.ts'
 import { SQL_API } from './config.ts'
@@ -48,6 +49,8 @@ export class QueryScope {
   readonly #inputs = new Map<string, Promise<void>>()
   readonly #unrecorded: (() => void)[] = []
   #mesh: Mesh | undefined
+  /** Of the script that has run. Its last query runs later, as its rows are sent. */
+  #result: StatementResult | undefined
   #reply: PromiseWithResolvers<Uint8Array> | undefined
 
   constructor({ query, mayAttempt, disk }: Assignment, signal: AbortSignal, { send, onJob }: ScopePorts) {
@@ -104,7 +107,7 @@ export class QueryScope {
     const options = { ...given, meshOnly: true }
     if (this.isReader && isWord(tokensOf(sql)[0], 'explain')) throw denied('a reader cannot use EXPLAIN')
     if (this.isReader) return { command: 'SELECT', message: '', table: mesh.sql(sql, options) }
-    return await mesh.execute(sql, {
+    this.#result = await mesh.execute(sql, {
       ...options,
       onStart: commands => {
         if (!isOneQuery(sql, commands)) this.forbidCaching()
@@ -113,6 +116,7 @@ export class QueryScope {
       },
       signal: this.signal,
     })
+    return this.#result
   }
 
   /** Keeps the peer from giving this answer to another request. */
@@ -144,8 +148,9 @@ export class QueryScope {
 
   /** An error as the requester may see it. */
   shown(error: unknown): unknown {
+    if (!this.isReader) return withEarlierEffects(error, this.#result)
     // Before that, an error can only be about the request.
-    if (!this.isReader || this.#mesh === undefined) return error
+    if (this.#mesh === undefined) return error
     const { code, message } = toWire(error)
     this.note(`${code}: ${message}`)
     for (let inner = error; inner instanceof Error && inner.cause instanceof Error; inner = inner.cause)

@@ -19,6 +19,7 @@ export {
   startRows,
   watchInputs,
 } from './api/served/served-query.ts'
+export { withEarlierEffects } from './api/script-progress.ts'
 export { warmUpSql } from './api/served/warm-up.ts'
 export type { Collation, SourceColumn } from './delta/log/source-types.ts'
 export { collationKey } from './duckdb/collation-key.ts'

@@ -30,7 +30,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       dht: 'client index worker',
       gossip: 'index',
       net: 'client config index invitations security/identity security/invitation security/secret-file',
-      rdd: 'client events/job-entries events/job-viewer index io/remote/transfers plan/remote-access watch worker',
+      rdd: 'client events/job-entries events/job-viewer index io/remote/transfers plan/remote-access plan/tables/* watch worker',
     },
     { closure: 'analysis/* index' },
     { rows: '*' },
@@ -232,7 +232,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
   'src/sql': [
     {
-      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine served/resolved-tables served/served-query served/warm-up sql-context table table-registry text-table udf',
+      api: 'data-frame execute frame-actions frame-reader local-datasets query-engine script-progress served/resolved-tables served/served-query served/warm-up sql-context table table-registry text-table udf',
     },
     { connectors: 'index options', frame: '*', streams: '*' },
     { statements: 'alter/change-types run-script session' },

@@ -24,6 +24,7 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
 import { NamedResult } from './named-result.ts'
+import { ScriptProgress } from './script-progress.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { columnsOfTable, tableRows, writeToTable, type JobOptions } from './table-saving.ts'
 import { holdQuery, queryOf, rowsOf, type Table } from './table.ts'
@@ -93,8 +94,13 @@ export async function execute<Row extends object>(
 ): Promise<StatementResult<Row>> {
   const script: WriteTarget = { kind: 'script', name: text }
   using write = new WatchedWrite(environment, script, given)
+  const progress = new ScriptProgress()
   try {
-    return await write.run(() => runStatements(environment, registry, text, given, write))
+    return await write.run(() =>
+      runStatements(environment, registry, text, given, write, progress).catch((error: unknown) => {
+        throw progress.explain(error)
+      }),
+    )
   } catch (error) {
     // A write with an unknown keyword is taken for a query.
     const isMalformed = hasCode(error, 'SQL_INVALID') && error.message.includes('syntax error')
@@ -109,6 +115,7 @@ async function runStatements<Row extends object>(
   text: string,
   given: ExecuteOptions<Row>,
   write: WatchedWrite,
+  progress: ScriptProgress,
 ): Promise<StatementResult<Row>> {
   if (typeof text !== 'string')
     throw sqlInvalid(
@@ -142,11 +149,13 @@ async function runStatements<Row extends object>(
         if (target?.command === 'DELETE' || target?.command === 'UPDATE') target.isMissing = true
       },
       onStart: statements => {
+        progress.onStart(statements.length)
         write.pending = statements.map(statement => targetOf(statement, text))
         return onStart?.(statements.map(({ command }) => command))
       },
       onResult: async (report, rows, isLast) => {
         write.advance()
+        progress.onResult(report)
         const { path, command, rowCount, skipped } = report
         if (rowCount !== undefined && skipped !== true) txn?.countRows?.(rowCount)
         if (path !== undefined && needsTxn(report)) implicit.noteWritten(path, effectOf(report), rowCount)
@@ -158,6 +167,7 @@ async function runStatements<Row extends object>(
     })
   })
   if (errors.length > 0) throw errors[0]
+  progress.attachTo(last!)
   return last!
 }
 

@@ -93,3 +93,16 @@ test('the query process ends when its peer is killed', async () => {
   mesh.kill(name)
   await waitFor('the end of the query process', () => !isAlive(children[0]!, 'query-main'))
 })
+
+test.each([
+  ['when it is planned', 'select cont(*) from T'],
+  ['when its rows are computed', "select ('x' || n)::int from T"],
+  ['with a very long message', "select error(repeat('x', 20000) || n) from T"],
+])('if the query of a script fails %s, the error lists the writes before it', async (_, query) => {
+  const script = `create or replace table T as select 1 as n; insert into T values (2); ${query}`
+  const effects = /took effect.*\n  statement 1: \w+ the table T.*\n  statement 2: inserted 1 row into T/
+  expect(await (await post(script)).json()).toMatchObject({
+    error: { message: expect.stringMatching(effects) },
+  })
+  expect(await mesh.run('sql', script)).toMatchObject({ code: 1, stderr: expect.stringMatching(effects) })
+})
