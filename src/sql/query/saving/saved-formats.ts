@@ -25,6 +25,7 @@ import type { Step } from '../../planner/steps/step.ts'
 import { castOperand } from '../../conversions/time-casts.ts'
 import { atUtc, dayOf, withNestedZones } from '../../duckdb/instants.ts'
 import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
+import { withIntervalsChecked } from './parquet-intervals.ts'
 import {
   checkFolderType,
   inCsv,
@@ -117,10 +118,9 @@ function fileValue(given: TypedColumn, wanted: TypedColumn, saved: SavedFormat):
     }
     case 'parquet': {
       const { name, type } = wanted
-      return {
-        sql: isInstant(type) && !isSameType(given.type, type) ? atUtc(identifier(name)) : castTo(type, given),
-        type,
-      }
+      const sql =
+        isInstant(type) && !isSameType(given.type, type) ? atUtc(identifier(name)) : castTo(type, given)
+      return { sql: withIntervalsChecked(sql, wanted), type }
     }
   }
 }
