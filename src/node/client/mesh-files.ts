@@ -29,6 +29,7 @@ import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
 import { localVersions } from '../files/local-versions.ts'
 import { isInternalPath, refuseInternalPath } from '../files/internal-paths.ts'
+import { withMissingPathAdvice } from '../files/missing-path.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { VersionGate } from '../jobs/version-gate.ts'
 import { CSV_INFERENCE, UNREPLICATED_ROWS } from '../log/gates.ts'
@@ -233,10 +234,8 @@ export class MeshFiles implements FileResolver {
     const found: MeshFile[][] = []
     const inMesh = [...paths.entries()].filter(([, path]) => !isLocalPath(path))
     await inParallel(inMesh, FIND_CONCURRENCY, signal, async ([index, path]) => {
-      found[index] = await withLocalAdvice(
-        path,
-        this.#finder.find({ path, undividedBlocks, isSampled }, { signal, onSkipped }),
-      )
+      const search = this.#finder.find({ path, undividedBlocks, isSampled }, { signal, onSkipped })
+      found[index] = await withLocalAdvice(path, withMissingPathAdvice(this.#files, path, search, { signal }))
     })
     for (const [index, path] of paths.entries())
       found[index] ??= await this.#findLocal(path, cut, undividedBlocks, {

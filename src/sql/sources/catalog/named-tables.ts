@@ -6,6 +6,7 @@ import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remot
 import { findStored, isValidName, tablePath, viewText } from './catalog.ts'
 import { checkNotFixed, fixedViewText } from '../fixed-versions.ts'
 import { listingSql, storedNames, visibleNames, type ListedName } from './listing.ts'
+import { noTable, trashedTable } from './missing-table.ts'
 import { changesSince, changesSource, checkedKeys, mirroredKey, type ViewOf } from '../changes-source.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
@@ -40,8 +41,6 @@ type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'> & {
 
 /** Views that one view may expand to, and how deeply they may nest. */
 const VIEWS = { countMax: 1_000, depthMax: 32 } as const
-/** The maximum number of names that an error suggests. */
-const SUGGESTED_MAX = 20
 
 /** State that a query shares with its views. */
 export interface SharedLookup {
@@ -196,7 +195,11 @@ export class NamedTables {
       return await this.#files({ paths: [name], ...version }, lookup)
     }
     const source = registered ?? (await this.#stored(name, version, lookup))
-    if (source === undefined) throw noTable(name, await this.#listed(lookup), connection.user.isReader)
+    if (source === undefined)
+      throw (
+        (await trashedTable(name, lookup)) ??
+        noTable(name, await this.#listed(lookup), connection.user.isReader)
+      )
     if (version !== undefined && (source === registered || (source instanceof View && source.name === name)))
       throw sqlInvalid(`${name} is not a stored table, so it has no versions`)
     return source
@@ -346,20 +349,9 @@ async function versionOf({ sql, isTime }: TableVersion, { database }: TableLooku
   throw sqlInvalid(`the version of a table is a whole number from 0 on, not ${text ?? 'NULL'}`)
 }
 
-function noTable(name: string, known: readonly ListedName[], isReader = false): ShoalError {
-  const names = known.slice(0, SUGGESTED_MAX).map(each => each.name)
-  const others =
-    known.length === 0 ? '' : `; there are ${names.join(', ')}${known.length > names.length ? ', …' : ''}`
-  if (isReader) return sqlInvalid(`there is no table ${name}${others}`)
-  return sqlInvalid(
-    `there is no table ${name}${others}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with CREATE TABLE or registerTable()`,
-  )
-}
-
 function isAboutTable(error: unknown): error is ShoalError {
-  return (['SQL_INVALID', 'SQL_REFUSED', 'NOT_FOUND', 'BAD_CONTENT'] as const).some(code =>
-    hasCode(error, code),
-  )
+  const ofPaths = ['NOT_FOUND', 'INVALID_PATH', 'NOT_A_DIRECTORY', 'BAD_CONTENT'] as const
+  return (['SQL_INVALID', 'SQL_REFUSED', ...ofPaths] as const).some(code => hasCode(error, code))
 }
 
 function isLocal(path: string): boolean {
