@@ -98,6 +98,21 @@ export interface Listing {
   isPartial?: true
   /** Of `entry`, if it is a table. */
   format?: TableFormat
+  /** Set if `entry` is in the trash, and can be restored. `path` is its original one. */
+  removal?: Pick<Removal, 'path' | 'deletedMs' | 'expiresMs'>
+}
+
+export interface Removal extends TrashEntry {
+  /** From then on, the mesh may delete it for good. */
+  expiresMs: number
+}
+
+/** A path that is about to be written, moved or removed. */
+export interface ChangeTarget {
+  /** What is there now. */
+  entry?: FileEntry
+  /** Why the web UI must leave it alone. */
+  refusal?: string
 }
 
 /** The HTTP servers to which the web UI can fail over. */
@@ -124,7 +139,8 @@ export interface ApiResponses {
   'files/locate': Located
   /** No `text`: the file is binary. */
   'files/head': { text?: string }
-  trash: { entries: TrashEntry[]; more: boolean }
+  'files/target': ChangeTarget
+  trash: { entries: Removal[]; more: boolean }
 }
 
 /** Name of a server-sent event → its data. */

@@ -2,11 +2,13 @@ import { posix } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { textBytes } from '../../base/content/text-bytes.ts'
 import { hasCode, pushAll } from '../../base/index.ts'
-import { FileClient, namespaceUsage, type FileEntry } from '../../dht/client.ts'
+import { FileClient, namespaceUsage, TRASH_NAME, type FileEntry } from '../../dht/client.ts'
+import { TRASH_AGE_MS } from '../../dht/index.ts'
 import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { RequestContext } from '../route.ts'
 import type { ApiResponses, Listing, ListingOrder } from './api-types.ts'
+import { isTemporary } from './change-target.ts'
 import { PAGE } from './config.ts'
 import { formatOf } from './table-format.ts'
 
@@ -31,6 +33,7 @@ export async function listingOf(
   const entries = found.slice(0, PAGE.entriesAtOnce)
   if (order.sort !== 'size') await addFolderSizes(fs, entries, read)
   const format = await formatOf(fs, entry, signal)
+  const removal = await removalOf(fs, entry.path, read)
   return {
     entry,
     usage: await fs.usage(folder, read),
@@ -38,6 +41,19 @@ export async function listingOf(
     more: found.length > entries.length,
     ...(isPartial && { isPartial }),
     ...(format !== undefined && { format }),
+    ...(removal !== undefined && { removal }),
+  }
+}
+
+async function removalOf(fs: Files, path: string, read: Read): Promise<Listing['removal']> {
+  if (!path.startsWith(`/${TRASH_NAME}/`)) return undefined
+  const found = (await fs.trash(read)).find(({ trashPath }) => `${path}/`.startsWith(`${trashPath}/`))
+  if (found === undefined) return undefined
+  const { deletedMs } = found
+  return {
+    path: found.path + path.slice(found.trashPath.length),
+    deletedMs,
+    expiresMs: deletedMs + TRASH_AGE_MS,
   }
 }
 
@@ -58,7 +74,9 @@ async function entriesOf(
     const page = await fs.ls(folder, { ...read, limit, startAfter })
     isPartial = scanned >= PAGE.scannedMax && page.length > 0
     if (isPartial) break
-    const matches = page.filter(({ name }) => hasText(name, filter))
+    const matches = page.filter(
+      ({ name, path }) => hasText(name, filter) && !(folder === '/' && isTemporary(path)),
+    )
     if (sort === 'size') await addFolderSizes(fs, matches, read)
     pushAll(found, matches)
     if (page.length < limit) break
@@ -90,7 +108,11 @@ export async function trashOf(
   const found = (await fs.trash({ consistency: 'stale', signal })).filter(
     ({ path }) => hasText(path, filter) && !(isRestricted && isInternalPath(path)),
   )
-  return { entries: found.slice(-PAGE.entriesAtOnce).reverse(), more: found.length > PAGE.entriesAtOnce }
+  const latest = found.slice(-PAGE.entriesAtOnce).reverse()
+  return {
+    entries: latest.map(each => ({ ...each, expiresMs: each.deletedMs + TRASH_AGE_MS })),
+    more: found.length > PAGE.entriesAtOnce,
+  }
 }
 
 /** macOS decomposes the accents in the names that it uploads. */

@@ -3,6 +3,7 @@ import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
+import { changeTarget } from './change-target.ts'
 import { fileHead, listingOf, trashOf } from './file-browser.ts'
 
 /** The file browser's API. Uploads, renames and removals go through WebHDFS. */
@@ -12,7 +13,7 @@ export function fileRoutes(mesh: Mesh): Route[] {
     route(
       'GET',
       'files?path=PATH',
-      'A page of a directory listing: `entry` (the path itself), its table `format`, `usage`, `entries` and `more`. Takes `after` (a name), `filter`, `sort` (`name`, `size` or `modified`) and `order` (`asc` or `desc`).',
+      'A page of a directory listing: `entry` (the path itself), its table `format`, `usage`, `entries`, `more`, and in the trash its `removal`. The folders for temporary files, such as `/.sessions`, are left out. Takes `after` (a name), `filter`, `sort` (`name`, `size` or `modified`) and `order` (`asc` or `desc`).',
       (query, { signal }) => listingOf(mesh, pathIn(query), orderIn(query), signal),
     ),
     route(
@@ -29,8 +30,14 @@ export function fileRoutes(mesh: Mesh): Route[] {
     ),
     route(
       'GET',
+      'files/target?path=PATH',
+      'The `entry` at a path, if there is one, and a `refusal` if a change there would break a table, a stream or a running program.',
+      (query, { signal }) => changeTarget(mesh, pathIn(query), signal),
+    ),
+    route(
+      'GET',
       'trash',
-      'The latest `entries` of the trash whose path contains `filter`, and `more`.',
+      'The latest `entries` of the trash whose path contains `filter`, each with `expiresMs`, and `more`.',
       (query, context) => trashOf(mesh, query.get('filter') ?? '', context),
     ),
     // Unlike WebHDFS's MKDIRS, it refuses a name that is taken.

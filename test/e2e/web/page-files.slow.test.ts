@@ -1,3 +1,4 @@
+import { text as textOf } from 'node:stream/consumers'
 import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
 import { tablePath } from '../../../src/sql/sources/catalog/catalog.ts'
@@ -15,7 +16,8 @@ async function press(page: Page, role: 'button' | 'link', name: string): Promise
 
 /** Replaces the text of the dialog's field, and submits. */
 async function answer(page: Page, text: string): Promise<void> {
-  await page.getByRole('dialog').getByRole('textbox').fill(text)
+  await page.getByRole('dialog').getByRole('textbox').selectText()
+  await page.keyboard.type(text)
   await page.keyboard.press('Enter')
 }
 
@@ -105,6 +107,72 @@ describe.runIf(hasBrowser)('the file browser', () => {
     await ui.mesh.fs.expunge()
   })
 
+  test('moves a replaced file to the trash, where its page restores it', async () => {
+    const folder = uniquePath('replaced')
+    const path = `${folder}/a.csv`
+    await ui.mesh.fs.put(path, 'old\n', { parents: true })
+    await ui.mesh.fs.setAttributes(path, { modifiedMs: Date.UTC(2026, 2, 1, 12) })
+    const page = await ui.open(`files${folder}`, { timezoneId: 'Asia/Tokyo' })
+    await page
+      .getByLabel('Upload')
+      .setInputFiles({ name: 'a.csv', mimeType: 'text/csv', buffer: Buffer.from('newer\n') })
+    await sees(page, /exists already: 4 B, changed 2026-03-01 21:00. Yours: 6 B, changed \d{4}-/)
+    await expectAccessible(page, 'files replace')
+    await press(page, 'button', 'Replace')
+    await sees(page, 'The old file is in the trash.')
+    expect(await textOf(ui.mesh.fs.get(path))).toBe('newer\n')
+    expect((await ui.mesh.fs.locate(path)).format).toBe('csv')
+    await lists(page, 'a.csv')
+
+    await press(page, 'link', 'the trash')
+    await lists(page, path)
+    const [removal] = await ui.mesh.fs.trash()
+    const expiry = new Date(removal!.deletedMs + 86_400_000)
+      .toLocaleString('sv', { timeZone: 'Asia/Tokyo' })
+      .slice(0, 16)
+    await page.getByRole('cell', { name: expiry }).waitFor()
+    await press(page, 'link', path)
+    await sees(page, `It was ${path}, and is in the trash until ${expiry}.`)
+    await expectAccessible(page, 'files in trash')
+    await press(page, 'button', 'Restore')
+    await answer(page, `${folder}/b.csv`)
+    await sees(page, `Restored ${folder}/b.csv.`)
+    expect(await textOf(ui.mesh.fs.get(`${folder}/b.csv`))).toBe('old\n')
+
+    await press(page, 'button', 'Move to trash')
+    await page.getByRole('dialog').getByRole('button', { name: 'Move to trash' }).press('Enter')
+    await sees(page, 'Moved b.csv to the trash.')
+    await page.goto(`${ui.url}files`)
+    await sees(page, folder.slice(1))
+    expect((await ui.mesh.fs.ls('/')).map(({ name }) => name)).toContain('.sessions')
+    expect(await page.getByText('.sessions').count()).toBe(0)
+    await ui.mesh.fs.expunge()
+  })
+
+  test('refuses every change inside a table', async () => {
+    await ui.mesh.execute('create table kept as select 7 as n')
+    const before = await ui.mesh.fs.ls(tablePath('kept'))
+    const page = await ui.open(`files${tablePath('kept')}`)
+    const dialog = page.getByRole('dialog')
+    for (const { name } of before)
+      for (const action of ['Trash', 'Rename']) {
+        await press(page, 'button', `${action} ${name}`)
+        await dialog.getByText('DROP TABLE').waitFor()
+        expect(await dialog.getByRole('button').allTextContents()).toEqual(['Close'])
+        await page.keyboard.press('Enter')
+        await dialog.waitFor({ state: 'detached' })
+      }
+    await page
+      .getByLabel('Upload')
+      .setInputFiles({ name: 'a.parquet', mimeType: 'text/plain', buffer: Buffer.from('a') })
+    await sees(page, /failed: .* is inside the Delta table/)
+    await press(page, 'button', 'New folder')
+    await answer(page, 'new')
+    await dialog.getByText('DROP TABLE').waitFor()
+    await expectAccessible(page, 'files refusal')
+    expect(await ui.mesh.fs.ls(tablePath('kept'))).toEqual(before)
+  })
+
   test('sorts and filters, and keeps both in the URL', async () => {
     const folder = uniquePath('sorted')
     await ui.mesh.fs.mkdir(folder)
@@ -118,7 +186,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
     await page.keyboard.type('c')
     await lists(page, 'abc')
     await page.keyboard.press('Backspace')
-    await lists(page, 'abc', 'ab')
+    await page.keyboard.press('Enter')
     await page.reload()
     await lists(page, 'abc', 'ab')
     expect(await page.locator('[aria-sort=descending]').textContent()).toContain('Size')

@@ -50,14 +50,24 @@ export async function checkSparesTables(
     throw refusal(path, 'the mesh keeps a view or the checkpoints of streams there. Save to another path')
   // The other modes never write to a directory that exists.
   const roots = directoriesAbove(mode === 'append' || mode === 'overwrite' ? `${directory}/` : directory)
-  const tables = await Promise.all(roots.map(root => tableAt(root, target, options)))
-  const owner = tables.findLast(table => table !== undefined && isPartOf(table, directory))
+  const owner = await owningTable(directory, target, options, roots)
   if (owner !== undefined) throw mode === 'append' ? appendRefusal(path, owner) : ownerRefusal(path, owner)
   if (mode !== 'overwrite') return
   for await (const file of target.filesBelow(directory, options)) {
     const loss = lossOf(file)
     if (loss !== undefined) throw refusal(path, `the overwrite would delete ${loss}`)
   }
+}
+
+/** The table that keeps its rows or its metadata at this path. @param roots The directories that may be tables. */
+export async function owningTable(
+  path: string,
+  lister: Lister,
+  options: AbortOptions,
+  roots = directoriesAbove(path),
+): Promise<FoundTable | undefined> {
+  const tables = await Promise.all(roots.map(root => tableAt(root, lister, options)))
+  return tables.findLast(table => table !== undefined && isPartOf(table, path))
 }
 
 /**

@@ -32,7 +32,7 @@ export class ApiError extends Error {
 export async function getJson<Path extends keyof ApiResponses>(
   path: Path,
   query: string,
-  signal: AbortSignal,
+  signal: AbortSignal = new AbortController().signal,
 ): Promise<ApiResponses[Path]> {
   const response = await fetch(`/api/v1/${path}?${query}`, {
     signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),

@@ -1,12 +1,19 @@
+import type { ChangeTarget } from '../../api/api-types.ts'
 import { linkTo } from './address.ts'
-import { ApiError } from './api-client.ts'
+import { ApiError, getJson, send } from './api-client.ts'
+import { randomId } from './random-id.ts'
 
 export interface Upload {
   readonly file: File
   readonly path: string
-  /** `taken`: the name exists, and the user must choose whether to replace it. */
-  state: 'waiting' | 'sending' | 'stored' | 'taken' | 'failed'
+  /**
+   * `taken`: the name exists, and the user must choose whether to replace it. `swapping`: the new file is being moved into
+   * its place, which cannot be cancelled.
+   */
+  state: 'waiting' | 'sending' | 'swapping' | 'stored' | 'taken' | 'failed'
   overwrite: boolean
+  /** The file that had its name when it was last checked. */
+  existing?: ChangeTarget['entry']
   sentBytes: number
   reason: string
 }
@@ -17,12 +24,13 @@ export class Uploads {
   /** How many were stored so far. */
   stored = 0
   readonly #onChange: () => void
+  #isBusy = false
   #request: XMLHttpRequest | undefined
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
     addEventListener('beforeunload', event => {
-      if (this.#request !== undefined) event.preventDefault()
+      if (this.#isBusy) event.preventDefault()
     })
   }
 
@@ -50,47 +58,66 @@ export class Uploads {
 
   #next(): void {
     const upload = this.all.find(({ state }) => state === 'waiting')
-    if (upload !== undefined && this.#request === undefined) void this.#store(upload)
+    if (upload !== undefined && !this.#isBusy) void this.#run(upload)
     this.#onChange()
   }
 
-  async #store(upload: Upload): Promise<void> {
-    const { path, overwrite } = upload
+  async #run(upload: Upload): Promise<void> {
+    this.#isBusy = true
     upload.state = 'sending'
+    try {
+      upload.state = await this.#store(upload)
+      if (upload.state === 'stored') this.stored++
+    } catch (error) {
+      upload.state = 'failed'
+      upload.reason = error instanceof Error ? error.message : String(error)
+    }
+    this.#isBusy = false
+    this.#next()
+  }
+
+  async #store(upload: Upload): Promise<'stored' | 'taken'> {
+    const { path, file } = upload
     // Check first: browsers do not read an error response while sending, so a large upload would end in a broken
     // connection.
-    const isTaken =
-      !overwrite &&
-      (await this.#send('GET', linkTo('webhdfs/v1', path, { op: 'GETFILESTATUS' }))).status === 200
-    if (isTaken) upload.state = 'taken'
-    else if (this.all.includes(upload)) {
-      const link = linkTo('webhdfs/v1', path, { op: 'CREATE', data: 'true', overwrite: `${overwrite}` })
-      const { status, responseText } = await this.#send('PUT', link, upload)
-      upload.state = status === 201 ? 'stored' : 'failed'
-      upload.reason =
-        status === 0
-          ? 'the connection broke, or the file cannot be read; “shoal fs put” gives details'
-          : new ApiError(status, responseText).message
-      if (status === 201) this.stored++
+    const { entry, refusal } = await getJson('files/target', new URLSearchParams({ path }).toString())
+    if (refusal !== undefined) throw new Error(refusal)
+    if (entry?.type === 'directory') throw new Error('a folder has this name')
+    upload.existing = entry
+    if (entry !== undefined && !upload.overwrite) return 'taken'
+    if (entry === undefined) {
+      await this.#create(path, upload)
+      return 'stored'
     }
-    this.#request = undefined
-    this.#next()
+    // An overwrite would delete the old file, whereas a rename moves it to the trash. The leader sweeps this folder.
+    const staged = `/.sessions/upload-${randomId()}/${file.name}`
+    await this.#create(staged, upload)
+    upload.state = 'swapping'
+    this.#onChange()
+    await send(
+      'PUT',
+      linkTo('webhdfs/v1', staged, { op: 'RENAME', destination: path, renameoptions: 'OVERWRITE' }),
+    )
+    return 'stored'
   }
 
   /**
    * Uses XHR because `fetch` reports no upload progress. There is no timeout: the user can cancel, and the server ends
    * idle requests.
    */
-  async #send(method: string, link: string, upload?: Upload): Promise<XMLHttpRequest> {
+  async #create(path: string, upload: Upload): Promise<void> {
+    if (!this.all.includes(upload)) throw new Error('it was cancelled')
     const request = (this.#request = new XMLHttpRequest())
-    request.open(method, link)
+    request.open('PUT', linkTo('webhdfs/v1', path, { op: 'CREATE', data: 'true' }))
     request.setRequestHeader('x-shoal', 'page')
     request.upload.addEventListener('progress', ({ loaded }) => {
-      if (upload !== undefined) upload.sentBytes = loaded
+      upload.sentBytes = loaded
       this.#onChange()
     })
-    request.send(upload?.file)
+    request.send(upload.file)
     await new Promise(ended => request.addEventListener('loadend', ended))
-    return request
+    if (request.status === 0)
+      throw new Error('the connection broke, or the file cannot be read; “shoal fs put” gives details')
+    if (request.status !== 201) throw new ApiError(request.status, request.responseText)
   }
 }

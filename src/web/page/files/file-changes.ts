@@ -1,5 +1,5 @@
 import { linkTo } from '../data/address.ts'
-import { send } from '../data/api-client.ts'
+import { getJson, send } from '../data/api-client.ts'
 import { openDialog } from '../parts/dialog.ts'
 
 /** The dialogs that change the namespace. Each resolves with the path that results, or undefined if nothing changed. */
@@ -24,6 +24,7 @@ export async function makeFolder(parent: string): Promise<string | undefined> {
     dismiss: 'Cancel',
     run: async name => {
       path = pathOf(parent, name)
+      await checkTarget(path)
       await post('mkdir', { path })
     },
   })
@@ -31,6 +32,7 @@ export async function makeFolder(parent: string): Promise<string | undefined> {
 }
 
 export async function rename({ path, name }: { path: string; name: string }): Promise<string | undefined> {
+  if (await isRefused(path, `${name} cannot be renamed`)) return undefined
   let destination = path
   const isDone = await openDialog({
     title: `Rename ${name}`,
@@ -39,18 +41,20 @@ export async function rename({ path, name }: { path: string; name: string }): Pr
     dismiss: 'Cancel',
     run: async given => {
       destination = pathOf(parentOf(path), given)
+      if (destination === path) return
+      await checkTarget(destination)
       // Without `renameoptions` it would move into a folder of that name.
-      if (destination !== path)
-        await send('PUT', linkTo('webhdfs/v1', path, { op: 'RENAME', destination, renameoptions: 'NONE' }))
+      await send('PUT', linkTo('webhdfs/v1', path, { op: 'RENAME', destination, renameoptions: 'NONE' }))
     },
   })
   return isDone && destination !== path ? destination : undefined
 }
 
 export async function moveToTrash({ path, type }: { path: string; type: string }): Promise<boolean> {
+  if (await isRefused(path, 'This cannot be moved to the trash')) return false
   return await openDialog({
     title: 'Move to the trash?',
-    text: `${path}${type === 'file' ? '' : ', with everything in it,'} can be restored until the trash expires.`,
+    text: `${path}${type === 'file' ? '' : ', with everything in it,'} can be restored for a day.`,
     action: 'Move to trash',
     dismiss: 'Cancel',
     isDestructive: true,
@@ -80,6 +84,19 @@ export async function restore({
     },
   })
   return restored?.path
+}
+
+/** @throws if a change of the path would break a table, a stream or a running program */
+async function checkTarget(path: string): Promise<void> {
+  const { refusal } = await getJson('files/target', new URLSearchParams({ path }).toString())
+  if (refusal !== undefined) throw new Error(refusal)
+}
+
+/** Shows the reason instead of the usual dialog. */
+async function isRefused(path: string, title: string): Promise<boolean> {
+  const text = await checkTarget(path).catch((error: Error) => error.message)
+  if (text !== undefined) await openDialog({ title, text })
+  return text !== undefined
 }
 
 async function post(action: string, query: Record<string, string>): Promise<Response> {

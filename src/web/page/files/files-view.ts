@@ -4,13 +4,13 @@ import type { Listing } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { ApiError } from '../data/api-client.ts'
 import { codeOf, queryOf } from '../model/file-code.ts'
-import { bytes, clock, plural } from '../model/format.ts'
+import { bytes, clock, plural, sentences } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { headline, loading } from '../parts/frames.ts'
 import { mayChange, type ViewProps } from '../views/view-props.ts'
 import { isChangeable, TRASH } from './file-changes.ts'
 import { codePanel, FilePanels } from './file-panels.ts'
-import { entryActions, folderOf, listingPanel } from './listing-panel.ts'
+import { entryActions, folderOf, listingPanel, restoreButton } from './listing-panel.ts'
 import { useListing } from './listing-state.ts'
 import { previewPanel, usePreview } from './preview-panel.ts'
 import { TrashView } from './trash-view.ts'
@@ -36,7 +36,7 @@ function PathView(props: ViewProps): Child {
     })
   }
   if (answer === undefined) return loading()
-  const { entry, format } = answer
+  const { entry, format, removal } = answer
   const { path, name } = entry
   const isFile = entry.type === 'file'
   const mayWrite = mayChange(props) && isChangeable(path)
@@ -56,6 +56,7 @@ function PathView(props: ViewProps): Child {
       el('a.button.primary', { href: linkTo('sql', '', { q: queryOf(path) }) }, 'Open in SQL'),
     isFile && el('a.button', { href: download, download: name }, 'Download'),
     mayWrite && path !== '/' && entryActions(entry, state.choice),
+    mayChange(props) && removal !== undefined && restoreButton(removal),
   ]
   return [
     filesHeadline(answer, nowMs, actions.some(Boolean) && el('div.actions.entry-actions', actions)),
@@ -70,16 +71,20 @@ function PathView(props: ViewProps): Child {
   ]
 }
 
-function filesHeadline({ entry, usage, format }: Listing, nowMs: number, actions: Child): Child {
+function filesHeadline({ entry, usage, format, removal }: Listing, nowMs: number, actions: Child): Child {
   const { path, name, type, sizeBytes, partitions = 0, replication = 0, modifiedMs } = entry
   const above = path.split('/').slice(0, -1)
   const crumbs = above.map((part, at) => [
     el('a', { href: linkTo('files', above.slice(0, at + 1).join('/')) }, part || 'Files'),
     ' / ',
   ])
-  const text =
+  const size =
     type === 'file'
       ? `${bytes(sizeBytes)} in ${plural(partitions, 'partition')}, replication factor ${replication}. Changed at ${clock(modifiedMs, nowMs)}.`
       : `${format === 'delta' ? 'A Delta table in ' : ''}${plural(usage.files, 'file')}, ${bytes(usage.sizeBytes)}; ${bytes(usage.storedBytes)} with all replicas.`
+  const text = sentences(
+    size,
+    removal && `It was ${removal.path}, and is in the trash until ${clock(removal.expiresMs, nowMs)}.`,
+  )
   return headline(path === '/' ? { head: 'Files', text } : { crumbs, head: name, text }, actions)
 }

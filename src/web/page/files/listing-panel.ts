@@ -1,12 +1,12 @@
 import type { Listing } from '../../api/api-types.ts'
-import { navigate, linkTo } from '../data/address.ts'
+import { linkTo } from '../data/address.ts'
 import { bytes, clock, whole } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { empty, panel, sign } from '../parts/frames.ts'
 import { table, type Column } from '../parts/table.ts'
 import type { ViewProps } from '../views/view-props.ts'
-import { isChangeable, makeFolder, moveToTrash, parentOf, rename, TRASH } from './file-changes.ts'
-import type { Choice, ListingState } from './listing-state.ts'
+import { isChangeable, makeFolder, moveToTrash, parentOf, rename, restore, TRASH } from './file-changes.ts'
+import { leaveWithReport, type Choice, type ListingState } from './listing-state.ts'
 import { uploadButton, uploadList } from './upload-list.ts'
 
 type Entry = Listing['entry']
@@ -100,12 +100,10 @@ function rowActions(entry: Entry, { announce }: State): Child {
   const { path, name } = entry
   const onRename = async (): Promise<void> => {
     const to = await rename(entry)
-    if (to !== undefined)
-      announce([`Renamed ${name} to `, el('a', { href: linkTo('files', to) }, to), '.'], true)
+    if (to !== undefined) announce(renamed(name, to), true)
   }
   const onTrash = async (): Promise<void> => {
-    if (await moveToTrash(entry))
-      announce([`Moved ${name} to `, el('a', { href: linkTo('files', TRASH) }, 'the trash'), '.'], true)
+    if (await moveToTrash(entry)) announce(trashed(name), true)
   }
   return (
     isChangeable(path) && [
@@ -121,15 +119,33 @@ export function entryActions(entry: Entry, choice: Choice): Child {
   const query = isFile ? choice : {}
   const onRename = async (): Promise<void> => {
     const to = await rename(entry)
-    if (to !== undefined) navigate(linkTo('files', to, query), 'replaceState')
+    if (to !== undefined) leaveWithReport(linkTo('files', to, query), renamed(entry.name, to))
   }
   const onTrash = async (): Promise<void> => {
-    if (await moveToTrash(entry)) navigate(linkTo('files', parentOf(entry.path), query), 'replaceState')
+    if (await moveToTrash(entry))
+      leaveWithReport(linkTo('files', parentOf(entry.path), query), trashed(entry.name))
   }
   return [
     el('button', { onClick: () => void onRename() }, isFile ? 'Rename' : 'Rename folder'),
     el('button', { onClick: () => void onTrash() }, isFile ? 'Move to trash' : 'Move folder to trash'),
   ]
+}
+
+/** The button for an open file or directory that is in the trash. */
+export function restoreButton(removal: NonNullable<Listing['removal']>): Child {
+  const onRestore = async (): Promise<void> => {
+    const path = await restore(removal)
+    if (path !== undefined) leaveWithReport(linkTo('files', path), `Restored ${path}.`)
+  }
+  return el('button', { onClick: () => void onRestore() }, 'Restore')
+}
+
+function renamed(name: string, to: string): Child {
+  return [`Renamed ${name} to `, el('a', { href: linkTo('files', to) }, to), '.']
+}
+
+function trashed(name: string): Child {
+  return [`Moved ${name} to `, el('a', { href: linkTo('files', TRASH) }, 'the trash'), '.']
 }
 
 function pager(folder: string, choice: Choice, { entries, more }: Listing): Child {

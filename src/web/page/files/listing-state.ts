@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ApiResponses } from '../../api/api-types.ts'
-import { setQueryParam } from '../data/address.ts'
+import { navigate, setQueryParam } from '../data/address.ts'
 import { el, type Child } from '../parts/el.ts'
 import { useApi } from '../parts/hooks.ts'
 
@@ -22,6 +22,17 @@ export interface ListingState<Answer> {
   announce: (text: Child, hasLostFocus?: boolean) => void
 }
 
+/** For the listing that is shown next. */
+let nextReport: Child
+
+/** Leaves the page of a path that is gone, and reports the change on the next one. */
+export function leaveWithReport(href: string, text: Child): void {
+  nextReport = text
+  navigate(href, 'replaceState')
+  // The new view has been rendered by now.
+  nextReport = undefined
+}
+
 /** State shared by the directory listing and the trash. The choice is stored in the URL. */
 export function useListing<Path extends 'files' | 'trash'>(
   api: Path,
@@ -34,7 +45,7 @@ export function useListing<Path extends 'files' | 'trash'>(
     return { after: given('after'), filter: given('filter'), sort: given('sort'), order: given('order') }
   })
   const [typed, setTyped] = useState(choice.filter)
-  const [report, setReport] = useState<{ count: number; text?: Child }>({ count: 0 })
+  const [report, setReport] = useState<{ count: number; text?: Child }>({ count: 0, text: nextReport })
   const field = useRef<HTMLInputElement>(null)
   const last = useRef<ApiResponses[Path] | undefined>(undefined)
   const { answer, error } = useApi(api, [...fixed, ...Object.entries(choice)], [version, report.count].join())
@@ -63,6 +74,9 @@ export function useListing<Path extends 'files' | 'trash'>(
       placeholder: 'Filter by name',
       'aria-label': 'Filter by name',
       onInput: ({ currentTarget }) => setTyped(currentTarget.value),
+      onKeyDown: ({ key, currentTarget }) => {
+        if (key === 'Enter') choose({ filter: currentTarget.value })
+      },
     }),
     status: el('div', { role: 'status' }, report.text !== undefined && el('p.note.ok.report', report.text)),
     announce: (text, hasLostFocus = false) => {

@@ -1,4 +1,4 @@
-import type { ApiResponses } from '../../api/api-types.ts'
+import type { Removal } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { bytes, clock, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
@@ -7,8 +7,6 @@ import { table, type Column } from '../parts/table.ts'
 import { mayChange, type ViewProps } from '../views/view-props.ts'
 import { restore } from './file-changes.ts'
 import { useListing } from './listing-state.ts'
-
-type Removal = ApiResponses['trash']['entries'][number]
 
 /** What was removed and can be restored, the latest first. */
 export function TrashView(props: ViewProps): Child {
@@ -34,7 +32,8 @@ export function TrashView(props: ViewProps): Child {
     ],
     ['Files', ({ files }) => whole(files), 'num wide'],
     ['Size', ({ sizeBytes }) => bytes(sizeBytes), 'num wide'],
-    ['Removed', ({ deletedMs }) => clock(deletedMs, nowMs), 'num'],
+    ['Removed', ({ deletedMs }) => clock(deletedMs, nowMs), 'num wide'],
+    ['Expires', ({ expiresMs }) => clock(expiresMs, nowMs), 'num'],
   ]
   if (mayChange(props))
     columns.push([
@@ -51,7 +50,7 @@ export function TrashView(props: ViewProps): Child {
     headline({
       crumbs: [el('a', { href: '/files' }, 'Files'), ' / '],
       head: 'Trash',
-      text: 'Removed files and folders can be restored until they expire. They use disk space until then.',
+      text: 'Removed files and folders can be restored for a day. They use disk space until then.',
     }),
     panel(
       { title: 'Latest removals', beside: el('div.actions.far', filterField) },

@@ -1,6 +1,9 @@
+import { humanTime } from '../../../base/units.ts'
+import { linkTo } from '../data/address.ts'
 import type { Upload, Uploads } from '../data/uploads.ts'
 import { bytes, plural } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
+import { TRASH } from './file-changes.ts'
 
 /** Limit on queued and finished uploads in the list. Those that need attention are always shown. */
 const INACTIVE_SHOWN = 8
@@ -22,7 +25,8 @@ export function uploadButton(uploads: Uploads, folder: string): Child {
 export function uploadList(uploads: Uploads): Child {
   const { all } = uploads
   const shown = all.filter(
-    ({ state }, at) => at < INACTIVE_SHOWN || (state !== 'waiting' && state !== 'stored'),
+    ({ state, existing }, at) =>
+      at < INACTIVE_SHOWN || existing !== undefined || (state !== 'waiting' && state !== 'stored'),
   )
   const stored = all.filter(({ state }) => state === 'stored').length
   return el(
@@ -35,18 +39,36 @@ export function uploadList(uploads: Uploads): Child {
   )
 }
 
+function sizeAndDate(sizeBytes: number, modifiedMs: number): string {
+  return `${bytes(sizeBytes)}, changed ${humanTime(modifiedMs).slice(0, -':00'.length)}`
+}
+
 function stateOf(upload: Upload, uploads: Uploads): Child {
-  const { state, file, sentBytes, reason } = upload
+  const { state, file, existing, sentBytes, reason } = upload
   const drop = (word: string): Child => el('button', { onClick: () => uploads.drop(upload) }, word)
   switch (state) {
     case 'waiting':
     case 'sending':
       return [el('progress', { max: file.size, value: sentBytes, 'aria-label': 'Sent' }), drop('Cancel')]
+    case 'swapping':
+      return el('progress', { 'aria-label': 'Replacing' })
     case 'stored':
-      return el('span', `is stored, ${bytes(file.size)}.`)
+      return el(
+        'span',
+        `is stored, ${bytes(file.size)}.`,
+        existing !== undefined && [
+          ' The old file is in ',
+          el('a', { href: linkTo('files', TRASH) }, 'the trash'),
+          '.',
+        ],
+      )
     case 'taken':
       return [
-        el('span', 'exists already.'),
+        el(
+          'span',
+          `exists already: ${sizeAndDate(existing!.sizeBytes, existing!.modifiedMs)}. `,
+          `Yours: ${sizeAndDate(file.size, file.lastModified)}. Replace moves the old file to the trash.`,
+        ),
         el('button', { onClick: () => uploads.replace(upload) }, 'Replace'),
         drop('Keep'),
       ]

@@ -5,13 +5,13 @@ export interface DialogOptions {
   title: string
   text?: Child
   field?: { label: string; value: string }
-  /** The label of the button that confirms. */
-  action: string
+  /** The label of the button that confirms. A dialog without one only informs. */
+  action?: string
   /** The label of the other button. @default Close */
   dismiss?: string
   isDestructive?: boolean
   /** Gets the field's text. The dialog shows what it throws, and stays open. */
-  run: (value: string) => Promise<unknown>
+  run?: (value: string) => Promise<unknown>
 }
 
 /**
@@ -19,6 +19,8 @@ export interface DialogOptions {
  * @returns whether the change was made; by then the dialog is closed, and the focus may be moved
  */
 export async function openDialog(options: DialogOptions): Promise<boolean> {
+  // Both clicks of a double click may have waited for the peer.
+  if (document.querySelector('dialog[open]') !== null) return false
   const { promise, resolve } = Promise.withResolvers<boolean>()
   const dialog = document.body.appendChild(document.createElement('dialog'))
   const state = { isRunning: false, isDone: false, failure: '' }
@@ -39,7 +41,7 @@ export async function openDialog(options: DialogOptions): Promise<boolean> {
     state.failure = ''
     draw()
     try {
-      await options.run(dialog.querySelector('input')?.value ?? '')
+      await options.run?.(dialog.querySelector('input')?.value ?? '')
       state.isDone = true
       dialog.close()
     } catch (error) {
@@ -87,7 +89,8 @@ function form(
       'div.actions',
       // A request that has been sent cannot be cancelled.
       el('button.far', { type: 'button', onClick: close }, isRunning ? 'Close' : dismiss),
-      el('button', { class: isDestructive ? 'danger' : 'primary', 'aria-disabled': isRunning }, action),
+      action !== undefined &&
+        el('button', { class: isDestructive ? 'danger' : 'primary', 'aria-disabled': isRunning }, action),
     ),
   )
 }

@@ -237,3 +237,33 @@ test('each deleted version of a path can be restored, but never over an existing
   await api('POST', 'files/restore', { ...newer, to: '/other' })
   expect([await text(mesh.fs.get('/twice')), await text(mesh.fs.get('/other'))]).toEqual(['old', 'new'])
 })
+
+test('the error for a missing path names its removal in the trash, or a path that looks the same', async () => {
+  const errorOf = (path: string) =>
+    mesh
+      .sql(`from '${path}'`)
+      .collect()
+      .then(String, ({ message }: Error) => message)
+  const uploaded = `/Genève/${'Zürich'.normalize('NFD')}.csv`
+  await mesh.fs.put(uploaded, CSV, { parents: true })
+  expect(await errorOf('/Genève/Zürich.csv')).toContain(`${uploaded} looks the same`)
+  expect(await errorOf('/Genève/Zü*.csv')).toContain('looks the same')
+  await expect(mesh.textFile('/Genève/Zürich.csv').count()).rejects.toThrow('looks the same')
+  await mesh.fs.rm('/Genève', { recursive: true })
+  for (const path of [uploaded, '/Genève', '/Genève/*.csv'])
+    expect(await errorOf(path)).toContain('; /Genève is in the trash')
+  expect(await errorOf('/Genève/never.csv')).toBe('/Genève/never.csv does not exist')
+  await mesh.execute('create table dropped (n int); drop table dropped')
+  expect(await errorOf('dropped')).toContain('/tables/dropped is in the trash')
+})
+
+test('the target of a change is refused inside tables, checkpoints and temporary folders', async () => {
+  await mesh.execute('create table guarded (n int)')
+  const refusalAt = async (path: string) => (await api('GET', 'files/target', { path })).refusal
+  for (const name of ['_delta_log', '_delta_log/new.json', 'data-1/a.parquet', 'new.csv'])
+    expect(await refusalAt(`/tables/guarded/${name}`)).toContain('DROP TABLE')
+  expect(await refusalAt('/tables/.checkpoints/stream')).toContain('removeStream')
+  expect(await refusalAt('/.checkpoints/a')).toContain('belongs to the mesh')
+  for (const path of ['/tables', '/tables/guarded', '/tables/guarded/_notes', '/absent/a'])
+    expect(await refusalAt(path), path).toBeUndefined()
+})
