@@ -17,6 +17,18 @@ async function run(sql: string): Promise<Page> {
   return page
 }
 
+async function textIn(page: Page): Promise<string> {
+  return (await editorOf(page).locator('.cm-line').allTextContents()).join('\n')
+}
+
+/** Types a word, and waits until its completions would take a key. */
+async function typeUntilCompleted(page: Page, text: string): Promise<void> {
+  await page.keyboard.type(text)
+  await page.locator('.cm-tooltip-autocomplete:not(.cm-tooltip-autocomplete-disabled)').waitFor()
+  // CodeMirror ignores keys in a list's first 75 ms.
+  await page.waitForTimeout(200)
+}
+
 async function download(page: Page, format: string): Promise<string> {
   const [file] = await Promise.all([
     page.waitForEvent('download'),
@@ -56,7 +68,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
   test('lists tables, completes columns by keyboard, and does not repeat writes for a download', async () => {
     const page = await run('create table sales (amount int); insert into sales values (7); from sales')
     await page.getByRole('button', { name: 'amount' }).waitFor()
-    expect(await readFile(await download(page, 'CSV'), 'utf8')).toBe('amount\n7\n')
+    expect(await readFile(await download(page, 'CSV'), 'utf8')).toBe('\ufeffamount\n7\n')
     const { buffer: file } = new Uint8Array(await readFile(await download(page, 'Parquet')))
     expect(await parquetReadObjects({ file })).toEqual([{ amount: 7 }])
     await tabTo(page, editorOf(page))
@@ -82,12 +94,129 @@ describe.runIf(hasBrowser)('the SQL view', () => {
   })
 
   test('runs only the selected text, and escapes formulas in the CSV download', async () => {
-    const page = await ui.open(linkWith("select nope;\nselect '=1+1' as t, -2 as n"))
+    const page = await ui.open(
+      linkWith("select nope;\nselect '=1+1' as t, -2 as n, 'Zürich' as city, 19.99::float as f"),
+    )
     await editorOf(page).press('Control+End')
     await page.keyboard.press('Shift+Home')
     await page.keyboard.press('Control+Enter')
     await page.getByRole('gridcell', { name: '=1+1' }).waitFor()
-    expect(await readFile(await download(page, 'CSV'), 'utf8')).toBe("t,n\n'=1+1,-2\n")
+    await page.getByRole('gridcell', { name: '19.99', exact: true }).waitFor()
+    const bytes = await readFile(await download(page, 'CSV'))
+    expect(bytes.toString('hex', 0, 3)).toBe('efbbbf')
+    expect(bytes.toString('utf8', 3)).toBe("t,n,city,f\n'=1+1,-2,Zürich,19.99\n")
+  })
+
+  test('Enter begins a line unless a completion was chosen, and clicks on columns make a list', async () => {
+    await ui.mesh.execute('create table flights (origin text, delay int, note text)')
+    const page = await ui.open('sql')
+    await page.getByRole('button', { name: 'origin' }).waitFor()
+    await editorOf(page).focus()
+    for (const line of ['select origin, delay', 'as n', 'from flights']) {
+      await typeUntilCompleted(page, line)
+      await page.keyboard.press('Enter')
+    }
+    await typeUntilCompleted(page, 'order by dela')
+    await page.keyboard.press('ArrowDown')
+    await page.keyboard.press('Enter')
+    expect(await textIn(page)).toBe('select origin, delay\nas n\nfrom flights\norder by delay')
+
+    await page.keyboard.press('Control+a')
+    await page.keyboard.type('select')
+    for (const name of ['origin', 'delay', 'from flights'])
+      await page.getByRole('button', { name, exact: true }).click()
+    expect(await textIn(page)).toBe('select origin, delay from flights')
+  })
+
+  test('keeps a draft through reloads, and a link replaces it until undo', async () => {
+    const page = await ui.open(linkWith('select 1'))
+    await editorOf(page).press('End')
+    await page.keyboard.type('23')
+    await page.reload()
+    await sees(page, 'select 123')
+
+    const long = `select 123 + len('${','.repeat(7_000)}')`
+    await editorOf(page).press('Control+a')
+    await page.keyboard.insertText(long)
+    await page.reload()
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click()
+    await page.reload()
+    await page.getByRole('link', { name: 'SQL', exact: true }).click()
+    await editorOf(page).press('Control+Enter')
+    await page.getByRole('gridcell', { name: '7123' }).waitFor()
+
+    await page.goto(ui.url + linkWith('select 4'))
+    await sees(page, 'select 4')
+    await editorOf(page).press('Control+z')
+    await sees(page, 'select 123 + len')
+  })
+
+  test('says which statements of a failed script took effect', async () => {
+    const page = await run('create table once (n int); insert into once values (2); select cont(*) from once')
+    await page.getByRole('alert').getByText('statement 2: inserted 1 row into once').waitFor()
+    await expectAccessible(page, 'sql-script')
+  })
+
+  test("names the editor's line for an error in a selection, and underlines a relative path", async () => {
+    const page = await ui.open(linkWith("select 1;\n\nselect nope;\nselect * from 'sales.csv'"))
+    await editorOf(page).press('Control+End')
+    for (const key of ['Shift+Home', 'Control+Enter']) await page.keyboard.press(key)
+    await sees(page, 'it must be absolute')
+    expect(await page.locator('.cm-fault').textContent()).toBe("'sales.csv'")
+    for (const key of ['Home', 'ArrowUp', 'Shift+End', 'Control+Enter']) await page.keyboard.press(key)
+    await sees(page, 'line 3: select nope')
+    expect(await page.locator('.cm-fault').textContent()).toBe('nope')
+  })
+
+  test('reports a failed and a cancelled download, and keeps the result', async () => {
+    const page = await run('select to_microseconds(1500) as wait')
+    const saved: unknown[] = []
+    page.on('download', file => saved.push(file))
+    await page.getByRole('button', { name: 'Download Parquet' }).click()
+    await sees(page, 'The Parquet download failed')
+    await sees(page, 'an interval with microseconds')
+    expect(await page.getByText('The query failed').count()).toBe(0)
+    await expectAccessible(page, 'sql-download')
+    // The request stays open until it is cancelled.
+    await page.route('**/api/v1/sql', () => {})
+    await page.getByRole('button', { name: 'Download CSV' }).click()
+    await page.getByRole('button', { name: 'Cancel' }).click()
+    await sees(page, 'The CSV download was cancelled')
+    await page.getByRole('gridcell', { name: '00:00:00.0015' }).waitFor()
+    expect(saved).toEqual([])
+  })
+
+  test('draws a result of three columns, with markup as text', async () => {
+    const page = await run(
+      `select '<b>shop</b> ' || i as "${MARKUP}", kind, (i + 1) * len(kind) as total
+      from range(4) t(i), unnest(['<i>web</i>', 'store']) k(kind) order by all`,
+    )
+    await page.getByRole('button', { name: 'Chart' }).press('Enter')
+    const chart = page.getByRole('img', { name: `Chart of total by ${MARKUP}` })
+    await chart.waitFor()
+    expect(await chart.locator('text').allTextContents()).toEqual(
+      expect.arrayContaining([MARKUP, '<b>shop</b> 3', '● <i>web</i>']),
+    )
+    expect(await chart.locator('img, b, i').count()).toBe(0)
+    const heights = await chart
+      .locator('g rect')
+      .evaluateAll(bars => bars.map(bar => Number(bar.getAttribute('height'))))
+    expect(heights.map(height => Math.round((10 * height) / heights[0]!))).toEqual([
+      10, 20, 30, 40, 5, 10, 15, 20,
+    ])
+    await expectAccessible(page, 'sql-chart')
+    await page.getByRole('button', { name: 'Line' }).press('Enter')
+    await chart.locator('circle').nth(7).waitFor()
+
+    await editorOf(page).press('Control+a')
+    await page.keyboard.type(
+      "select timestamptz '2026-01-01' + to_days(i::int) as t, i * i from range(9) r(i) ",
+    )
+    await page.keyboard.press('Control+Enter')
+    await page.getByRole('img', { name: /by t$/ }).locator('circle').nth(8).waitFor()
+    await sees(page, /^2026-01-0\d$/)
+    await page.getByRole('button', { name: 'Chart' }).press('Enter')
+    await page.getByRole('gridcell', { name: '64', exact: true }).waitFor()
   })
 
   test('tells an anonymous reader that it needs the token', async () => {

@@ -1,7 +1,14 @@
 import { expect, test } from 'vitest'
 import { parseSqlType } from '../../../src/rows/types/duckdb-types.ts'
-import { cellsOf, ResultReader, withScale } from '../../../src/web/page/model/result-rows.ts'
-import { faultRange, lastStatement, mayWrite, suggestions } from '../../../src/web/page/model/sql-text.ts'
+import { chartColumns, resultChart } from '../../../src/web/page/model/result-chart.ts'
+import { cellsOf, ResultReader, withScale, withShortFloats } from '../../../src/web/page/model/result-rows.ts'
+import {
+  faultRange,
+  insertion,
+  lastStatement,
+  mayWrite,
+  suggestions,
+} from '../../../src/web/page/model/sql-text.ts'
 
 test('cells keep their order and all digits', () => {
   expect(
@@ -67,4 +74,70 @@ test.each([
   expect(suggestions(text.replace('|', ''), text.indexOf('|'), tables).map(({ apply }) => apply)).toEqual(
     expected,
   )
+})
+
+test.each([
+  ['19.989999771118164', 'FLOAT', '19.99'],
+  ['19.989999771118164', 'DOUBLE', '19.989999771118164'],
+  ['16777216.0', 'FLOAT', '16777216.0'],
+  ['NaN', 'FLOAT', 'NaN'],
+  [
+    '{"d":0.10000000149011612,"s":"1,]","m":{"0.10000000149011612":[null,0.10000000149011612]}}',
+    'STRUCT(d DOUBLE, s VARCHAR, m MAP(VARCHAR, FLOAT[]))',
+    '{"d":0.10000000149011612,"s":"1,]","m":{"0.10000000149011612":[null,0.1]}}',
+  ],
+])('%s of type %s has the digits %s', (cell, type, shown) =>
+  expect(withShortFloats(cell, parseSqlType(type))).toBe(shown),
+)
+
+test.each([
+  ['select|', 'select delay'],
+  ['select origin|from t', 'select origin, delay from t'],
+  ['select count(*)|', 'select count(*), delay'],
+  ['select origin,|', 'select origin, delay'],
+  ['select avg(|)', 'select avg(delay)'],
+  ['select f.| from f', 'select f.delay from f'],
+  ['from t order by origin desc|', 'from t order by origin desc, delay'],
+  ['update t set |', 'update t set delay'],
+])('a click on a column turns %s into %s', (marked, expected) => {
+  const [before = '', after = ''] = marked.split('|')
+  expect(before + insertion(before, 'delay', after, true) + after).toBe(expected)
+})
+
+function chartOf(types: string[], rows: unknown[][], mark?: 'bar') {
+  const columns = types.map((type, at) => ({ name: 'abcd'[at]!, type }))
+  const drawn = chartColumns(columns)
+  const lines = rows.map(row => JSON.stringify(Object.fromEntries(row.entries())))
+  return drawn && resultChart(columns, drawn, lines, mark)
+}
+
+test('a chart takes its axes, colours and mark from the types of the columns', () => {
+  expect(chartOf(['BIGINT', 'VARCHAR'], [[3, null]])).toMatchObject({
+    chart: { mark: 'bar', points: [{ x: 'NULL', y: 3 }] },
+  })
+  expect(chartOf(['DATE', 'DOUBLE', 'INTEGER'], [['2026-01-02', 'NaN', 4]])).toMatchObject({
+    chart: { mark: 'line', points: [{ x: Date.UTC(2026, 0, 2), y: 4, series: 'c' }] },
+    omitted: 1,
+  })
+  const times = ['2026-01-02 03:00:00', '2026-01-02 05:00:00+02', '2026-01-02T03:00:00.000Z']
+  expect(
+    chartOf(
+      ['TIMESTAMP', 'VARCHAR', 'INTEGER'],
+      times.map(time => [time, 'north', 1]),
+    ),
+  ).toMatchObject({
+    chart: { mark: 'point', points: times.map(() => ({ x: Date.UTC(2026, 0, 2, 3), series: 'north' })) },
+  })
+})
+
+test('a result is not drawn if the chart would hide or confuse values', () => {
+  expect(chartOf(['VARCHAR', 'VARCHAR'], [])).toBeUndefined()
+  expect(chartOf(['INTEGER', 'INTEGER', 'INTEGER', 'INTEGER'], [])).toBeUndefined()
+  const rows = (length: number) => Array.from({ length }, (_, at) => [1, at, `${at}`])
+  const types = ['INTEGER', 'INTEGER', 'VARCHAR']
+  expect(chartOf(types, rows(5_001))).toEqual({ refusal: expect.stringContaining('5,000 rows') })
+  expect(chartOf(types, rows(21))).toEqual({ refusal: expect.stringContaining('20 colours') })
+  expect(chartOf(types.slice(0, 2), rows(2), 'bar')).toEqual({
+    refusal: expect.stringContaining('hide each other'),
+  })
 })

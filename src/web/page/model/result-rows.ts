@@ -1,4 +1,4 @@
-import type { DataType } from '../../../rows/types/data-type.ts'
+import { containsType, type DataType } from '../../../rows/types/data-type.ts'
 
 /** Results of queries, as `POST /api/v1/sql` sends them. Rows stay text until they are shown. */
 
@@ -38,6 +38,44 @@ export function withScale(cell: Cell, type: DataType): Cell {
   if (integer === undefined) return cell
   const digits = fraction.replace(/0+$/, '').padEnd(type.scale, '0')
   return digits === '' ? integer : `${integer}.${digits}`
+}
+
+const VALUE_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],]|-?\d[\d.eE+-]*/g
+
+/** JSON has a FLOAT with the digits of a DOUBLE, as in 19.989999771118164. This leaves those that identify it, at any depth. */
+export function withShortFloats(cell: Cell, type: DataType): Cell {
+  if (cell === null || !containsType(type, isSingle)) return cell
+  const open: { type: DataType | undefined; index: number }[] = []
+  const current = (): DataType | undefined => {
+    const parent = open.at(-1)
+    return parent === undefined ? type : partOf(parent.type, parent.index)
+  }
+  return cell.replaceAll(VALUE_TOKEN, token => {
+    if (token === '{' || token === '[') open.push({ type: current(), index: 0 })
+    else if (token === '}' || token === ']') open.pop()
+    else if (token === ',') open.at(-1)!.index++
+    else if (!token.startsWith('"') && isSingle(current())) return shortFloat(token)
+    return token
+  })
+}
+
+function isSingle(type: DataType | undefined): boolean {
+  return type?.kind === 'float' && type.bits === 32
+}
+
+function partOf(type: DataType | undefined, index: number): DataType | undefined {
+  if (type?.kind === 'list') return type.item
+  if (type?.kind === 'map') return type.value
+  return type?.kind === 'struct' ? type.fields[index]?.type : undefined
+}
+
+function shortFloat(text: string): string {
+  const value = Number(text)
+  for (let digits = 1; digits <= 9; digits++) {
+    const short = Number(value.toPrecision(digits))
+    if (Math.fround(short) === value) return short === value ? text : String(short)
+  }
+  return text
 }
 
 function cellOf(json: string): Cell {

@@ -50,6 +50,15 @@ export function faultRange(script: string, position: number): { from: number; to
   return token && { from: token.start, to: token.end }
 }
 
+/** A clicked name with the spaces that keep it apart from its neighbours, and a comma if it continues a list of columns. */
+export function insertion(before: string, text: string, after: string, isColumn: boolean): string {
+  const last = tokensOf(before).at(-1)
+  const isKeyword = isWord(last, ...RESERVED, 'between', 'set') && !isWord(last, 'asc', 'desc', 'end')
+  const followsValue = last !== undefined && (last.kind === 'sign' ? isSign(last, ')', ']') : !isKeyword)
+  const lead = isColumn && followsValue ? ', ' : /[^\s(.]$/.test(before) ? ' ' : ''
+  return lead + text + (/^[^\s),;]/.test(after) ? ' ' : '')
+}
+
 /** For a name that begins at `from`: after `t.` the columns of `t`, otherwise tables and the columns of the statement's tables. */
 export function suggestions(script: string, from: number, tables: readonly ListedTable[]): Suggestion[] {
   const all = tokensOf(script)

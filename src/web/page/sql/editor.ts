@@ -1,4 +1,11 @@
-import { acceptCompletion, autocompletion, ifNotIn, type CompletionSource } from '@codemirror/autocomplete'
+import {
+  acceptCompletion,
+  autocompletion,
+  ifNotIn,
+  moveCompletionSelection,
+  selectedCompletion,
+  type CompletionSource,
+} from '@codemirror/autocomplete'
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { keywordCompletionSource, SQLDialect } from '@codemirror/lang-sql'
 import { bracketMatching } from '@codemirror/language'
@@ -13,7 +20,7 @@ import {
   type DecorationSet,
 } from '@codemirror/view'
 import type { ListedTable } from '../../../queries/stored-tables.ts'
-import { faultRange, RESERVED, suggestions } from '../model/sql-text.ts'
+import { faultRange, insertion, RESERVED, suggestions } from '../model/sql-text.ts'
 import { EDITOR_THEME } from './editor-theme.ts'
 
 const DIALECT = SQLDialect.define({
@@ -34,6 +41,12 @@ const faults = StateField.define<DecorationSet>({
   provide: field => EditorView.decorations.from(field),
 })
 
+/** Accepts the chosen completion, or else the first. */
+function complete(view: EditorView): boolean {
+  if (selectedCompletion(view.state) === null) moveCompletionSelection(true)(view)
+  return acceptCompletion(view)
+}
+
 export interface EditorHost {
   tables(): readonly ListedTable[]
   onRun(): void
@@ -45,19 +58,19 @@ export class Editor {
   readonly element = document.createElement('div')
   readonly #view: EditorView
 
-  constructor(host: EditorHost) {
+  constructor(text: string, host: EditorHost) {
     const run = (): boolean => {
       host.onRun()
       return true
     }
     const names: CompletionSource = context => {
       const { from } = context.matchBefore(/"?[\p{L}\p{N}_]*/u) ?? { from: context.pos }
-      const text = context.state.doc.toString()
-      if (from === context.pos && !context.explicit && text[from - 1] !== '.') return null
-      const options = suggestions(text, from, host.tables())
-      if (text[from] !== '"') return { from, options, validFor: /^[\p{L}\p{N}_]+$/u }
+      const script = context.state.doc.toString()
+      if (from === context.pos && !context.explicit && script[from - 1] !== '.') return null
+      const options = suggestions(script, from, host.tables())
+      if (script[from] !== '"') return { from, options, validFor: /^[\p{L}\p{N}_]+$/u }
       // After an odd number of quotes this one closes a name.
-      if (text.slice(0, from).split('"').length % 2 === 0) return null
+      if (script.slice(0, from).split('"').length % 2 === 0) return null
       return {
         from,
         options: options.map(each => ({ ...each, label: `"${each.label}`, displayLabel: each.label })),
@@ -68,18 +81,21 @@ export class Editor {
     this.#view = new EditorView({
       root,
       parent: root,
+      doc: text,
       extensions: [
         keymap.of([
           { key: 'Mod-Enter', run },
           { key: 'Ctrl-Enter', run },
           // Without a completion, Tab leaves the editor.
-          { key: 'Tab', run: acceptCompletion },
+          { key: 'Tab', run: complete },
           ...defaultKeymap,
           ...historyKeymap,
         ]),
         DIALECT.language,
         autocompletion({
           icons: false,
+          // Enter begins a line, unless the user has chosen a completion with the arrow keys.
+          selectOnOpen: false,
           override: [
             ifNotIn(['String', 'LineComment', 'BlockComment', 'Number'], names),
             keywordCompletionSource(DIALECT),
@@ -107,15 +123,20 @@ export class Editor {
     this.#view.dispatch({ changes: { from: 0, to: this.#view.state.doc.length, insert } })
   }
 
-  /** What Run runs: the selection, or else everything. */
+  /** What Run runs: the selection, or else everything. Empty lines precede a selection, so that errors name the editor's lines. */
   get chosen(): { sql: string; offset: number } {
     const { state } = this.#view
     const { from, to, empty } = state.selection.main
-    return empty ? { sql: this.text, offset: 0 } : { sql: state.sliceDoc(from, to), offset: from }
+    if (empty) return { sql: this.text, offset: 0 }
+    const above = state.doc.lineAt(from).number - 1
+    return { sql: '\n'.repeat(above) + state.sliceDoc(from, to), offset: from - above }
   }
 
-  insert(text: string): void {
-    this.#view.dispatch(this.#view.state.replaceSelection(text), { scrollIntoView: true })
+  insert(text: string, isColumn: boolean): void {
+    const { state } = this.#view
+    const { from, to } = state.selection.main
+    const separated = insertion(state.sliceDoc(0, from), text, state.sliceDoc(to), isColumn)
+    this.#view.dispatch(state.replaceSelection(separated), { scrollIntoView: true })
     this.focus()
   }
 

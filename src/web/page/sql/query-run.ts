@@ -1,12 +1,12 @@
 import { ApiError, send } from '../data/api-client.ts'
+import { randomId } from '../data/random-id.ts'
 import { ResultReader, type QueryFailure } from '../model/result-rows.ts'
 import { lastStatement } from '../model/sql-text.ts'
 
 /** The tab holds this much of a result. The rest is not fetched. */
 const ROWS_MAX = 2_000_000
 const CHARS_MAX = 2 ** 28
-export const BROKEN =
-  'The connection to the peer broke. A statement that writes may or may not have taken effect.'
+export const BROKEN = 'The connection to the peer broke.'
 
 export const DOWNLOADS = {
   CSV: 'text/csv',
@@ -15,10 +15,8 @@ export const DOWNLOADS = {
 
 /** One request to `POST /api/v1/sql`. Aborting it cancels its query. */
 export class SqlRequest {
-  /** Its job group, which finds its entry in the list of jobs. `randomUUID` is missing on pages without TLS. */
-  readonly id = Array.from(crypto.getRandomValues(new Uint8Array(16)), byte =>
-    byte.toString(16).padStart(2, '0'),
-  ).join('')
+  /** Its job group, which finds its entry in the list of jobs. */
+  readonly id = randomId()
   readonly sql: string
   status: 'running' | 'done' | 'failed' | 'cancelled' = 'running'
   failure: QueryFailure | undefined
@@ -93,7 +91,10 @@ export class Download extends SqlRequest {
   async run(): Promise<void> {
     await this.perform(DOWNLOADS[this.format], async response => {
       // A broken response rejects here, so no partial file is saved.
-      const href = URL.createObjectURL(await response.blob())
+      const file = await response.blob()
+      // Without a byte-order mark, Excel does not read CSV as UTF-8.
+      const parts = this.format === 'CSV' ? ['\ufeff', file] : [file]
+      const href = URL.createObjectURL(new Blob(parts, { type: file.type }))
       Object.assign(document.createElement('a'), {
         href,
         download: `result.${this.format.toLowerCase()}`,

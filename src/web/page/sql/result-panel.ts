@@ -1,16 +1,23 @@
 import { h } from 'preact'
 import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
-import { cellsOf, withScale } from '../model/result-rows.ts'
+import { chartColumns } from '../model/result-chart.ts'
+import { cellsOf, withScale, withShortFloats } from '../model/result-rows.ts'
 import { mayWrite } from '../model/sql-text.ts'
 import { plural, took } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { Grid } from '../parts/grid.ts'
-import { BROKEN, type QueryRun, type SqlRequest } from './query-run.ts'
+import { ChartView } from './chart-view.ts'
+import { BROKEN, type Download, type QueryRun, type SqlRequest } from './query-run.ts'
 import type { Workbench } from './workbench.ts'
 
-/** @param reason Why its job failed: a connection that breaks may lose the last line of the result. */
-export function resultPanel(workbench: Workbench, query: QueryRun, reason: string | undefined): Child {
+/** @param reasonOf Why a request's job failed: a connection that breaks may lose the last line of the result. */
+export function resultPanel(
+  workbench: Workbench,
+  query: QueryRun,
+  reasonOf: (request: SqlRequest) => string | undefined,
+): Child {
+  const { download } = workbench
   const { head, lines, end } = query.result
   // Only then is it safe to run the statement again for a download.
   const isQuery = head?.command === 'SELECT'
@@ -24,31 +31,49 @@ export function resultPanel(workbench: Workbench, query: QueryRun, reason: strin
       },
       `Download ${format}`,
     )
+  const drawn =
+    isQuery && query.status === 'done' && !query.isTruncated ? chartColumns(head.columns) : undefined
+  const onChart = (): void => {
+    workbench.showsChart = !workbench.showsChart
+    workbench.onChange()
+  }
   const body = (): Child => {
     if (head === undefined || (lines.length === 0 && !isQuery)) return undefined
     const { columns } = head
     // The plan of EXPLAIN, or the message of a write.
     if (!isQuery) return aligned('Message', cellsOf(lines[0]!)[0])
+    if (drawn !== undefined && workbench.showsChart)
+      return h(ChartView, { key: query.id, columns, drawn, lines })
+    const types = columns.map(({ type }) => parseSqlType(type))
     return h(Grid, {
       key: query.id,
       label: 'Rows',
       columns,
       count: lines.length,
-      rowAt: row => cellsOf(lines[row]!).map((cell, at) => withScale(cell, parseSqlType(columns[at]!.type))),
+      rowAt: row =>
+        cellsOf(lines[row]!).map((cell, at) => withScale(withShortFloats(cell, types[at]!), types[at]!)),
     })
   }
   return [
-    problem(query, reason),
-    workbench.download && problem(workbench.download),
+    problem(query, 'The query failed.', reasonOf),
     head !== undefined &&
       panel(
         {
           title: 'Result',
           beside: isQuery && [
             el('span.quiet', rowsOf(query)),
-            query.status === 'done' && el('div.side.far', save('CSV'), save('Parquet')),
+            query.status === 'done' &&
+              el(
+                'div.side.far',
+                drawn !== undefined &&
+                  el('button', { 'aria-pressed': workbench.showsChart, onClick: onChart }, 'Chart'),
+                save('CSV'),
+                save('Parquet'),
+              ),
           ],
         },
+        download &&
+          problem(download, `The ${download.format} download failed, and no file was saved.`, reasonOf),
         query.isTruncated &&
           el('p.note.warn', 'The result is too large for this tab. A download has all rows.'),
         end?.warnings?.map(text => el('p.note.warn', text)),
@@ -58,7 +83,10 @@ export function resultPanel(workbench: Workbench, query: QueryRun, reason: strin
 }
 
 /** For the status line, which screen readers announce. */
-export function outcomeOf(query: QueryRun): string {
+export function outcomeOf(query: QueryRun, download: Download | undefined): string {
+  if (download?.status === 'running') return `Preparing the ${download.format} file`
+  if (download?.status === 'cancelled')
+    return `The ${download.format} download was cancelled, and no file was saved.`
   const time = took(query.elapsedMs)
   if (query.status === 'running') return 'Running'
   if (query.status === 'failed') return `Failed after ${time}`
@@ -73,12 +101,16 @@ function rowsOf({ result, status, isTruncated }: QueryRun): string {
   return status === 'done' && !isTruncated ? rows : `First ${rows}`
 }
 
-function problem({ status, failure }: SqlRequest, reason?: string): Child {
-  const message = failure?.message === BROKEN ? (reason ?? BROKEN) : failure?.message
-  return (
-    status === 'failed' &&
-    el('div.note.bad', { role: 'alert' }, el('h2', 'The query failed.'), aligned('Error', message))
-  )
+function problem(
+  request: SqlRequest,
+  title: string,
+  reasonOf: (request: SqlRequest) => string | undefined,
+): Child {
+  const { status, failure, sql } = request
+  if (status !== 'failed') return undefined
+  const doubt = mayWrite(sql) ? '\nA statement that writes may or may not have taken effect.' : ''
+  const message = failure?.message === BROKEN ? (reasonOf(request) ?? BROKEN) + doubt : failure?.message
+  return el('div.note.bad', { role: 'alert' }, el('h2', title), aligned('Error', message))
 }
 
 /** Text whose columns matter scrolls sideways: wrapping would move the `^` under an error, and break a plan's drawing. */

@@ -34,11 +34,7 @@ export function SqlView({ address, jobs, nowMs }: ViewProps): Child {
       'Run',
     ),
     el('button', { 'aria-disabled': running === undefined, onClick: () => running?.cancel() }, 'Cancel'),
-    el(
-      'span',
-      { role: 'status' },
-      download?.status === 'running' ? `Preparing the ${download.format} file` : query && outcomeOf(query),
-    ),
+    el('span', { role: 'status' }, query && outcomeOf(query, download)),
     running !== undefined && [
       el('progress', { 'aria-label': 'Progress', ...(done > 0 && { value: done, max: tasks }) }),
       el(
@@ -66,11 +62,12 @@ export function SqlView({ address, jobs, nowMs }: ViewProps): Child {
           el('div.editor', { ref: frame }),
           controls,
         ),
-        query !== undefined && resultPanel(workbench, query, job?.reason),
+        query !== undefined &&
+          resultPanel(workbench, query, ({ id }) => queryOfGroup(jobs, id, nowMs)?.reason),
       ),
       tableList(
         tables,
-        text => editor.insert(text),
+        (text, isColumn) => editor.insert(text, isColumn),
         () => void workbench.loadTables(),
       ),
     ),

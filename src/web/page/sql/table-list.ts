@@ -7,13 +7,17 @@ import { empty, panel } from '../parts/frames.ts'
 /** The stored tables and their columns. A click inserts a name at the cursor. */
 export function tableList(
   { answer, error }: { answer?: ListedTable[]; error?: Error },
-  insert: (text: string) => void,
+  insert: (text: string, isColumn: boolean) => void,
   refresh: () => void,
 ): Child {
-  const button = (text: string, kind = 'plain'): Child =>
+  const button = (text: string, isColumn: boolean): Child =>
     el(
       'button',
-      { class: kind, title: 'Insert at the cursor', onClick: () => insert(text) },
+      {
+        class: isColumn ? 'plain' : 'link',
+        title: 'Insert at the cursor',
+        onClick: () => insert(text, isColumn),
+      },
       el('code', text),
     )
   const entry = ({ name, type, columns, error }: ListedTable): Child =>
@@ -23,11 +27,11 @@ export function tableList(
       el('summary', el('b', name), type === 'view' && el('small', ' view')),
       el(
         'ul',
-        el('li', button(`from ${sqlName(name)}`, 'link')),
+        el('li', button(`from ${sqlName(name)}`, false)),
         columns.map(column =>
           el(
             'li',
-            button(sqlName(column.name)),
+            button(sqlName(column.name), true),
             el('small', { title: column.type }, shorten(column.type, 20)),
           ),
         ),

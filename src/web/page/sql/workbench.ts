@@ -1,26 +1,24 @@
 import type { ListedTable } from '../../../queries/stored-tables.ts'
-import { currentAddress, setQueryParam } from '../data/address.ts'
 import { send } from '../data/api-client.ts'
 import { mayWrite } from '../model/sql-text.ts'
+import { Draft } from './draft.ts'
 import { Editor } from './editor.ts'
 import { Download, QueryRun, type SqlRequest } from './query-run.ts'
 
-/** Longer text is not stored in the URL, because peers refuse more than 16 KiB of headers. */
-const ADDRESS_CHARS_MAX = 8_000
-const URL_DEBOUNCE_MS = 300
-
 /** The state of the SQL view. It outlives the view, so a query keeps running while the user views its job. */
 export class Workbench {
-  readonly editor = new Editor({
+  readonly #draft = new Draft()
+  readonly editor: Editor = new Editor(this.#draft.text, {
     tables: () => this.tables.answer ?? [],
     onRun: () => void this.run(),
-    onChange: () => this.#saveTextInUrl(),
+    onChange: () => this.#draft.save(this.editor.text),
   })
   tables: { answer?: ListedTable[]; error?: Error } = {}
   query: QueryRun | undefined
   download: Download | undefined
+  /** Results that can be drawn are shown as charts. */
+  showsChart = false
   onChange = (): void => {}
-  #saveTimer: number | undefined
   #tableLoads = 0
 
   get running(): SqlRequest | undefined {
@@ -29,7 +27,9 @@ export class Workbench {
 
   /** Takes the text of a link. It is never run, and undo restores what it replaced. */
   open(text: string | null): void {
-    if (text === null || text === this.editor.text) return this.#saveTextInUrl()
+    const isLinked = text !== null && this.#draft.isLinked(text)
+    this.#draft.onUrl(text ?? '')
+    if (!isLinked) return this.#draft.save(this.editor.text)
     this.editor.text = text
     if (this.running === undefined) this.query = this.download = undefined
   }
@@ -69,15 +69,5 @@ export class Workbench {
     await request
     clearInterval(timer)
     this.onChange()
-  }
-
-  /** In the URL, the text survives a reload and a failover. */
-  #saveTextInUrl(): void {
-    clearTimeout(this.#saveTimer)
-    this.#saveTimer = window.setTimeout(() => {
-      const q = this.editor.text
-      const fits = q !== '' && new URLSearchParams({ q }).toString().length <= ADDRESS_CHARS_MAX
-      if (currentAddress().view === 'sql') setQueryParam('q', fits ? q : undefined)
-    }, URL_DEBOUNCE_MS)
   }
 }
