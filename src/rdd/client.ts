@@ -12,6 +12,7 @@ export {
   mistakeOfCall,
   type OptionNames,
 } from './known-options.ts'
+export { withoutJobs } from './dataset/without-jobs.ts'
 export { checkOnWarning, emitWarning } from './dataset/muted-warnings.ts'
 export * from './plan/detached-job.ts'
 export { sizeOf, type FoundFile } from './plan/inputs/file-layout.ts'

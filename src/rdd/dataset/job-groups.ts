@@ -24,6 +24,7 @@ import { DropTracker } from './drop-tracker.ts'
 import { explainLostPart } from './stored-parts.ts'
 import { RepeatedReads } from './repeated-reads.ts'
 import { subjectOf } from './job-subjects.ts'
+import { areJobsRefused, jobRefused } from './without-jobs.ts'
 import { CallWarnings } from './calls/call-warnings.ts'
 import { CopyJobs, hasCopies } from './calls/copy-jobs.ts'
 import { FailingJobs } from './calls/failing-jobs.ts'
@@ -223,6 +224,7 @@ export class JobGroups implements JobRunner {
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {
+    if (areJobsRefused()) throw jobRefused()
     const { labels = this.labels() } = options
     const stop = new AbortController()
     const signal = options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal])

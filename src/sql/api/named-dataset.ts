@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { isLossOfCopy, isRepeatable } from '../../rdd/dataset/pinned-copy.ts'
+import { areJobsRefused, jobRefused } from '../../rdd/dataset/without-jobs.ts'
 import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import { insideOf, type RDD } from '../../rdd/dataset/rdd.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
@@ -140,6 +141,12 @@ function eitherOf(
 ): EncodedRows {
   return {
     async get(options, mayPin) {
+      if (areJobsRefused()) {
+        // Even planning the first job could read the program's data, or run its code.
+        const computed = replicated.value ?? first.value
+        if (computed === undefined) throw jobRefused()
+        return computed
+      }
       const encoded = mayPin ? await first.get({ ...options, mayPin }) : undefined
       return encoded?.pinning ? encoded : await replicated.get(options)
     },
