@@ -83,7 +83,7 @@ export const CLAIMS: Readonly<Record<string, Readonly<Record<string, Claim>>>> =
   },
   '7-sql': {
     query: /times\nthe +14150\nof /,
-    frame: /times\nthe +14150\nof /,
+    frame: /times\nVARCHAR +\w+\nthe +14150\nof /,
     udf: /^opst +5 +post +tops$/m,
     stored: /^whale +1150$/m,
   },

@@ -24,7 +24,7 @@ export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<
     const bundle = value[SHOW]()
     return bundle instanceof Promise ? bundle.then(checked) : checked(bundle)
   }
-  if (value instanceof DataFrame) return tableBundle(value.rdd, signal)
+  if (value instanceof DataFrame) return tableBundle(value.rdd, signal, { showsTypes: true })
   if (value instanceof Table) return tableBundle(value, signal)
   if (value instanceof RDD) return rddBundle(value, signal)
   if (value instanceof Mesh)

@@ -35,10 +35,15 @@ export async function rddBundle(rdd: RDD<unknown>, signal: AbortSignal): Promise
  * Unlike an RDD, a table runs when displayed, because users expect a query's result. Its first rows appear above its
  * DAG.
  */
-export async function tableBundle(table: Table, signal: AbortSignal): Promise<Bundle> {
+export async function tableBundle(
+  table: Table,
+  signal: AbortSignal,
+  { showsTypes = false } = {},
+): Promise<Bundle> {
   const columns = await table.columns({ signal })
   const rows = rowsBundle(await table.take(NOTEBOOK.tableRowsMax + 1, { signal }), {
     columns: columns.map(({ name }) => name),
+    types: showsTypes ? columns.map(({ type }) => type) : undefined,
     numeric: columns.filter(({ type }) => isNumeric(parseSqlType(type))).map(({ name }) => name),
     moreRows: 'more rows: await mesh.sql(…).collect() gives all',
   })

@@ -13,6 +13,8 @@ interface TableOptions {
   columns?: readonly string[] | undefined
   /** Numeric columns that arrive as strings to preserve their precision. */
   numeric?: readonly string[]
+  /** The type of each column, for a second line of the head. */
+  types?: readonly string[] | undefined
   /** The note for omitted rows. @default their count */
   moreRows?: string
 }
@@ -34,7 +36,10 @@ export function isRows(value: unknown): value is Row[] {
 export function rowsBundle(all: readonly Row[], options: TableOptions = {}): Bundle {
   const rows = all.slice(0, NOTEBOOK.tableRowsMax)
   const names = options.columns ?? [...new Set(rows.flatMap(row => Object.keys(row)))]
-  const columns = names.slice(0, NOTEBOOK.tableColumnsMax).map(name => columnOf(name, rows, options))
+  const columns = names
+    .slice(0, NOTEBOOK.tableColumnsMax)
+    .map((name, at) => columnOf(name, options.types?.[at], rows, options))
+  const head = options.types === undefined ? [0] : [0, 1]
   const notes = [
     ...(rows.length === 0 ? ['no rows'] : []),
     ...(all.length > rows.length ? [options.moreRows ?? counted(all.length - rows.length, 'more row')] : []),
@@ -54,22 +59,29 @@ export function rowsBundle(all: readonly Row[], options: TableOptions = {}): Bun
   const table = element(
     'table',
     {},
-    element('thead', {}, htmlLine('th', 0)),
+    element(
+      'thead',
+      {},
+      head.map(line => htmlLine('th', line)),
+    ),
     element(
       'tbody',
       {},
-      rows.map((_, i) => htmlLine('td', i + 1)),
+      rows.map((_, i) => htmlLine('td', i + head.length)),
     ),
   )
   return {
     'text/html': element('div', { class: NO_FORMULAS }, table, notes.map(remark)).text,
-    'text/plain': [textLine(0), ...rows.map((_, i) => textLine(i + 1)), ...notes].join('\n'),
+    'text/plain': [...head.map(textLine), ...rows.map((_, i) => textLine(i + head.length)), ...notes].join(
+      '\n',
+    ),
   }
 }
 
-/** The first text is the column's name. */
+/** The texts begin with the column's name, and its type if it has one. */
 function columnOf(
   name: string,
+  type: string | undefined,
   rows: readonly Row[],
   { numeric = [] }: TableOptions,
 ): { texts: string[]; side: 'left' | 'right'; width: number } {
@@ -77,7 +89,7 @@ function columnOf(
   const isNumeric =
     numeric.includes(name) ||
     values.every(value => value == null || typeof value === 'number' || typeof value === 'bigint')
-  const texts = [name, ...values].map(value =>
+  const texts = [name, ...(type === undefined ? [] : [type]), ...values].map(value =>
     shortened(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
   )
   return { texts, side: isNumeric ? 'right' : 'left', width: maxOf(texts.map(text => text.length)) }

@@ -82,9 +82,9 @@ test('a DAG with too many boxes falls back to text', async () => {
   expect(bundle).not.toHaveProperty(['image/svg+xml'])
 })
 
-test('a DataFrame shows its rows as a table does', async () => {
+test('a DataFrame shows its rows as a table does, below the types of its columns', async () => {
   const bundle = await shown(mesh.sql('select 7 as n, 8 as m').toDF().drop('m'))
-  expect(bundle['text/plain']).toBe('n\n7')
+  expect(bundle['text/plain']).toBe('      n\nINTEGER\n      7')
   expect(bundle['text/html']).toMatch(/<table>.*<img alt="A DAG of/s)
 })
 
