@@ -38,7 +38,7 @@ export function runCommand(): Command {
 export function replCommand(): Command {
   return command(
     'repl',
-    'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits. The history is stored in SHOAL_HISTORY, or ~/.shoal_history.',
+    'Start an interactive TypeScript shell. `mesh` and the exports of the package are in scope, and top-level await works. Ctrl-C cancels a job, Ctrl-D exits. The history is stored in SHOAL_HISTORY, or ~/.shoal_history.',
   )
     .option(
       '--integers <type>',

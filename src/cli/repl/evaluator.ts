@@ -2,6 +2,7 @@ import vm from 'node:vm'
 import { registerCell, registerColumnMap } from '../../rdd/index.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { asSyntaxError } from '../job/job-file.ts'
+import { recordAssignments } from './assignments.ts'
 import { shadows } from './shadows.ts'
 import { provideRuntime } from './snippet-runtime.ts'
 import { snippetOf, type Snippet } from './snippet.ts'
@@ -46,11 +47,13 @@ export class Evaluator {
   }
 
   /** @returns the awaited value, or INTERRUPTED. @throws what the code throws */
-  async run({ script, text, file, isAsync, hasLoop, shadowed, columnOf }: Prepared): Promise<unknown> {
+  async run(prepared: Prepared): Promise<unknown> {
+    const { script, text, file, isAsync, hasLoop, shadowed, columnOf } = prepared
     const interrupted = Promise.withResolvers<symbol>()
     let timer: NodeJS.Timeout | undefined
     let isInterrupted = false
     for (const name of shadowed) shadows.declare(name)
+    recordAssignments(prepared.assignments)
     registerCell(file, () => text)
     registerColumnMap(file, columnOf)
     provideRuntime(value => {

@@ -1,43 +1,40 @@
 import { once } from 'node:events'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import repl, { type REPLServer } from 'node:repl'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { transferEvents } from '../../base/process/transfers.ts'
 import { connect, type Mesh } from '../../node/index.ts'
-import { RDD } from '../../rdd/index.ts'
 import { describeError, EXIT_FAILED } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { JobBar } from '../job/job-bar.ts'
+import { watchMeshes } from '../job/job-library.ts'
 import { RunningJobs } from '../job/running-jobs.ts'
 import { SkewWarnings } from '../job/skew-warnings.ts'
 import { connectOptions, type Settings } from '../settings.ts'
 import { forTerminal } from '../terminal/own-colors.ts'
 import { colors, note, print, shown } from '../terminal/terminal.ts'
 import { counted } from '../../base/units.ts'
-import { complete, type Completions } from './completion.ts'
+import { complete, type Completions } from './assist/completion.ts'
+import { helpOn } from './assist/help.ts'
+import { printerOf } from './described.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
-import { OPERATOR_COMMANDS, type OperatorCommand } from './operator-commands.ts'
+import { KeyQueue } from './input/key-queue.ts'
+import { PipedLines } from './input/piped-lines.ts'
+import { OPERATOR_COMMANDS } from './operator-commands.ts'
 import { pythonHint } from './python-hint.ts'
 import { IncompleteSnippet } from './snippet-parser.ts'
-import { hookModules } from './snippet-runtime.ts'
+import { disposeResources, hookModules, importLibrary } from './snippet-runtime.ts'
 import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
-import { warnOfMissingInterface } from '../../base/process/private-interfaces.ts'
 
 type Done = (error: Error | null, value?: unknown) => void
 type DotCommand = (signal: AbortSignal) => Promise<void>
 
-interface Key {
-  name?: string
-  ctrl?: boolean
-}
-
-const MESH_HELP = `the mesh: make datasets with mesh.textFile(path), mesh.parallelize(data) or mesh.range(end);
-files are at mesh.fs (ls, put, get, head, fsck, …); ask with mesh.jobs() and mesh.report(),
-or type .sql, .tables, .status, .report, .fsck, .jobs or .job`
-
+const PIPED_COMMANDS = ['sql', 'tables', 'help', ...Object.keys(OPERATOR_COMMANDS)]
+/** Those of Node's REPL. A pipe refuses them, instead of taking them for the rest of a chain. */
+const TERMINAL_COMMANDS = ['break', 'clear', 'editor', 'exit', 'load', 'save']
+const HELP = 'List the commands, or explain a function or method: .help df.sample'
 const PROMPT = 'shoal> '
 const UNFINISHED = 'the input ends in the middle of a statement'
 
@@ -60,7 +57,8 @@ class Session {
   readonly #isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true
   readonly #bar = new JobBar()
   readonly #skew = new SkewWarnings()
-  readonly #jobs: RunningJobs
+  /** One for each mesh, since pasted programs connect by themselves. */
+  readonly #jobs: RunningJobs[] = []
   readonly #evaluator = new Evaluator(process.stdin)
   #snippets = 0
   #isEvaluating = false
@@ -68,26 +66,40 @@ class Session {
   #isQueryNext = false
   #commandAbort: AbortController | undefined
   #isCancelling = false
-  #onIdle: () => void = () => {}
+  #keys: KeyQueue | undefined
   #hasFailed = false
 
   constructor(mesh: Mesh, settings: Settings) {
     this.#mesh = mesh
     this.#settings = settings
     transferEvents.on('change', () => this.#bar.update())
-    this.#jobs = new RunningJobs(mesh, event => {
-      this.#bar.onEvent(event)
-      this.#skew.onEvent(event)
-    })
+    this.#watch(mesh)
+    watchMeshes(connectOptions(settings), other => this.#watch(other))
   }
 
   async run(): Promise<void> {
+    importLibrary()
     Object.assign(globalThis, { mesh: this.#mesh })
     hookModules()
     if (this.#isInteractive) await this.#runInteractive()
     else await this.#readScript()
-    if (this.#jobs.count > 0) await this.#jobs.cancelAll('the REPL was closed')
+    await this.#cancelAll('the REPL was closed')
     this.#bar[Symbol.dispose]()
+    await disposeResources()
+  }
+
+  #watch(mesh: Mesh): void {
+    const jobs = new RunningJobs(mesh, event => {
+      this.#bar.onEvent(event)
+      this.#skew.onEvent(event)
+    })
+    this.#jobs.push(jobs)
+  }
+
+  /** @returns an error message if the leader could not be notified */
+  async #cancelAll(reason: string): Promise<string | undefined> {
+    const failures = await Promise.all(this.#jobs.map(jobs => jobs.cancelAll(reason)))
+    return failures.find(failure => failure !== undefined)
   }
 
   async #runInteractive(): Promise<void> {
@@ -105,7 +117,8 @@ class Session {
     })
     this.#addCommands(server)
     explainDots(server)
-    this.#bufferKeys(server)
+    this.#keys = new KeyQueue(server, () => this.#isEvaluating)
+    this.#keys.start()
     this.#takeOverInterrupts(server)
     this.#catchUncaught(() => server.displayPrompt(true))
     await setUpHistory(server)
@@ -127,6 +140,20 @@ class Session {
     server.defineCommand('tables', {
       help: 'The stored and registered tables, with their columns',
       action: () => start(signal => showTables(this.#mesh, signal)),
+    })
+    server.defineCommand('exit', {
+      help: 'Exit the REPL',
+      action: () => {
+        // Closing waits for the history file, and the rest of a paste must not run meanwhile.
+        this.#keys?.stop()
+        server.close()
+      },
+    })
+    const listCommands = server.commands['help']?.action
+    server.defineCommand('help', {
+      help: HELP,
+      action: subject =>
+        subject.trim() === '' ? listCommands?.call(server, '') : start(async () => print(helpOn(subject))),
     })
     server.defineCommand('sql', {
       help: `Run SQL: .sql select * from '/sales.csv'; alone, it takes lines up to a semicolon`,
@@ -161,8 +188,13 @@ class Session {
     this.#catchUncaught(() => {})
     process.on('SIGINT', () => this.#interrupt())
     let source = ''
-    for await (const line of createInterface({ input: process.stdin })) {
-      source += `${line}\n`
+    const lines = new PipedLines(process.stdin, name =>
+      [PIPED_COMMANDS, TERMINAL_COMMANDS].flat().includes(name),
+    )
+    for (let line = await lines.next(); line !== undefined; line = await lines.next()) {
+      source += line
+      const isCode = !/^\s*(?:\.[a-z]|$)/i.test(source)
+      if (isCode && (await lines.isContinued())) continue
       if (await this.#runPiped(source)) source = ''
     }
     if (source.trim() !== '')
@@ -181,7 +213,7 @@ class Session {
       await this.#runCommand(signal => showTables(this.#mesh, signal))
     } else if (name !== undefined) {
       await this.#runCommand(async signal =>
-        print(await pipedCommand(name).run(this.#mesh, argument.trim(), signal)),
+        print(await pipedOutput(name, argument.trim(), this.#mesh, signal)),
       )
     } else {
       const prepared = this.#prepare(source)
@@ -190,25 +222,6 @@ class Session {
       if (value !== undefined) print(shown(value))
     }
     return true
-  }
-
-  /**
-   * Buffers keystrokes while a line runs, as Node's own REPL does. Otherwise pasted lines would run concurrently and
-   * overwrite the progress bar.
-   */
-  #bufferKeys(server: REPLServer): void {
-    const usual: unknown = Reflect.get(server, '_ttyWrite')
-    if (typeof usual !== 'function')
-      return warnOfMissingInterface('_ttyWrite', 'pasted lines may run concurrently')
-    const waiting: [text: unknown, key: Key | undefined][] = []
-    this.#onIdle = () => {
-      while (waiting.length > 0 && !this.#isEvaluating) Reflect.apply(usual, server, waiting.shift()!)
-    }
-    const hold = (text: unknown, key?: Key): void => {
-      if (this.#isEvaluating && !(key?.ctrl === true && key.name === 'c')) waiting.push([text, key])
-      else Reflect.apply(usual, server, [text, key])
-    }
-    Reflect.set(server, '_ttyWrite', hold)
   }
 
   async #complete(line: string, done: (error: Error | null, found: Completions) => void): Promise<void> {
@@ -223,11 +236,12 @@ class Session {
     const { bold, dim, cyan } = colors
     note(`${bold(`shoal ${version}`)}, attached to ${bold(name)} of ${counted(up, 'peer')} (${who})`)
     note(dim(`try ${cyan('await mesh.range(100).filter(x => x % 7 === 0).collect()')}`))
-    note(dim('Ctrl-C cancels a job, Ctrl-D leaves, Tab completes, .editor takes several lines'))
+    note(dim('Ctrl-C cancels a job, Ctrl-D leaves, Tab completes, .help df.sample explains a method'))
   }
 
   #onInput(source: string, done: Done): void {
-    const prepared = source.trim() === '' ? undefined : this.#prepare(source)
+    const isEmpty = source.trim() === ''
+    const prepared = isEmpty ? undefined : this.#keys?.isContinued ? 'incomplete' : this.#prepare(source)
     // Called at once, because node:repl opens the next line before anything else happens.
     if (prepared === 'incomplete') done(new repl.Recoverable(new SyntaxError(prepared)))
     else if (prepared === undefined) done(null)
@@ -245,7 +259,7 @@ class Session {
     const value = await work()
     this.#isEvaluating = false
     done(null, value)
-    this.#onIdle()
+    this.#keys?.resume()
   }
 
   /** Compiles a line. It reports errors instead of throwing them. @returns undefined when there is nothing to run */
@@ -268,9 +282,9 @@ class Session {
   async #evaluate(prepared: Prepared, source: string): Promise<unknown> {
     try {
       const value = await this.#evaluator.run(prepared)
+      const printer = printerOf(value, this.#mesh)
       if (value === INTERRUPTED) note('interrupted')
-      else if (value instanceof RDD) note(await describeRdd(value))
-      else if (value === this.#mesh) note(MESH_HELP)
+      else if (printer !== undefined) await this.#runCommand(printer)
       else return value
     } catch (error) {
       this.#report(error, source)
@@ -305,14 +319,14 @@ class Session {
   /** The first Ctrl-C cancels the running jobs and lets them report. The second stops waiting for them. */
   #interrupt(): void {
     if (this.#commandAbort !== undefined) return this.#commandAbort.abort(new Interrupted())
-    const atOnce = this.#isCancelling || this.#jobs.count === 0
+    const atOnce = this.#isCancelling || this.#jobs.every(({ count }) => count === 0)
     this.#evaluator.interrupt({ atOnce })
     if (!atOnce) void this.#cancelJobs()
   }
 
   async #cancelJobs(): Promise<void> {
     this.#isCancelling = true
-    const failure = await this.#jobs.cancelAll('interrupted at the terminal')
+    const failure = await this.#cancelAll('interrupted at the terminal')
     this.#isCancelling = false
     if (failure !== undefined) note(`the leader could not be notified: ${failure}`)
   }
@@ -330,35 +344,28 @@ class Session {
   }
 }
 
-/** @throws SYNTAX_ERROR for a command that needs a terminal, and for a chain whose line begins with the dot */
-function pipedCommand(name: string): OperatorCommand {
-  if (Object.hasOwn(OPERATOR_COMMANDS, name)) return OPERATOR_COMMANDS[name]!
-  const names = ['sql', 'tables', ...Object.keys(OPERATOR_COMMANDS)].join(', .')
-  const reason = `piped input has no command .${name}, only .${names}; to continue a chain, end the line before with the dot`
+/** @throws SYNTAX_ERROR for a command that needs a terminal, and for the rest of a chain whose start has run */
+async function pipedOutput(name: string, argument: string, mesh: Mesh, signal: AbortSignal): Promise<string> {
+  if (Object.hasOwn(OPERATOR_COMMANDS, name))
+    return await OPERATOR_COMMANDS[name]!.run(mesh, argument, signal)
+  const names = `.${PIPED_COMMANDS.join(', .')}`
+  if (name === 'help') return argument === '' ? `the commands are ${names}` : helpOn(argument)
+  const reason = `piped input has no command .${name}, only ${names}; to continue a chain, send its lines together, or end the line before with the dot`
   throw new ShoalError('SYNTAX_ERROR', { file: 'input', reason }, reason)
 }
 
-/** Explains a line that begins with a dot. Chains are often written so, but the line before has run already. */
+/** Explains a line of a chain that is typed by hand, after the line before has run. */
 function explainDots(server: REPLServer): void {
   const action = (): void => {
-    note('the line before has run already: end it with the dot, or type .editor before you paste')
+    note(
+      'the line before has run already: end it with the dot, paste the lines together, or type .editor first',
+    )
     server.displayPrompt()
   }
   const commands = new Proxy(server.commands, {
     get: (known, name) => Reflect.get(known, name) ?? (/^\w+\(/.test(String(name)) ? { action } : undefined),
   })
   Reflect.set(server, 'commands', commands)
-}
-
-/** An RDD's lineage, with a hint to call an action. */
-async function describeRdd(rdd: RDD<unknown>): Promise<string> {
-  const { dim, cyan } = colors
-  const ask = `nothing has run: call an action, such as ${cyan('.take(5)')}, ${cyan('.count()')} or ${cyan('.collect()')}`
-  try {
-    return `${await rdd.toDebugString()}\n${dim(ask)}`
-  } catch (error) {
-    return `${describeError(error)}\n${dim(ask)}`
-  }
 }
 
 /** Undefined for a user without a home directory, as in some containers. */

@@ -1,5 +1,6 @@
 import type { AnyNode, FunctionDeclaration, Identifier, Literal, Pattern, Program } from 'acorn'
 import { childrenOf, freeVariables, type ColumnOf } from '../../rdd/index.ts'
+import { assignmentsOf, type Assignment } from './assignments.ts'
 import { Edits } from './edits.ts'
 import type { ImportRequest } from './exports-of.ts'
 import type { Shadows } from './shadows.ts'
@@ -21,6 +22,7 @@ export interface Snippet {
   hasValue: boolean
   /** The names of Node's globals that it declares or assigns. They must be in Shadows before it runs. */
   shadowed: string[]
+  assignments: Assignment[]
 }
 
 type Statement = Program['body'][number]
@@ -53,9 +55,10 @@ export function snippetOf(source: string, file: string, shadows: Shadows): Snipp
 function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
   const { text, program } = parseSnippet(source, file)
   const { body } = program
+  const last = body.at(-1)
+  const kept = keepLastUsing(last)
   const waits = waitsIn(program)
   const isAsync = waits.length > 0 || body.some(isImport)
-  const last = body.at(-1)
   const { shadowed, scoped } = shadowingOf(body, shadows)
   // A block around a `using` would dispose of its value at once.
   const isScopedWhole = scoped.size > 0 && body.some(isUsing)
@@ -84,7 +87,8 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
       edits.insert(start, ';return { value: (')
       // Enclosing parentheses belong to the statement's range, but not to that of its `expression`.
       edits.replace(text.endsWith(';', end) ? end - 1 : end, end, ') }')
-    } else assign(statement, edits)
+    } else assign(statement, text, edits)
+    if (statement === last) for (const name of kept) edits.insert(end, `$shoal.resources.use(${name});`)
     edits.insert(end, closers.join(''))
   }
   for (const { around, open } of gates) edits.insert(around.start, open)
@@ -105,7 +109,19 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
     isAsync,
     hasValue: !WITHOUT_VALUE.test(last?.type ?? ''),
     shadowed,
+    assignments: body.flatMap(assignmentsOf),
   }
+}
+
+/**
+ * A `using` at the end of a snippet is meant for the snippets that follow, as when a program is pasted. This makes it a
+ * constant of the session.
+ * @returns its names
+ */
+function keepLastUsing(last: Statement | undefined): string[] {
+  if (last?.type !== 'VariableDeclaration' || !isUsing(last)) return []
+  last.kind = 'const'
+  return declaredBy(last)
 }
 
 /** Finds the names of Node's globals that the statements set, and the statements that must see shadows. */
@@ -125,10 +141,11 @@ function shadowingOf(body: Statement[], shadows: Shadows): { shadowed: string[];
 }
 
 /** Turns a declaration into assignments. */
-function assign(statement: Statement, edits: Edits): void {
+function assign(statement: Statement, text: string, edits: Edits): void {
   if (statement.type === 'VariableDeclaration' && !isUsing(statement)) {
     const { start, kind, declarations } = statement
-    edits.replace(start, start + kind.length, ';void (')
+    const [keyword = ''] = /^(?:await\s+)?[a-z]+/.exec(text.slice(start, statement.end)) ?? []
+    edits.replace(start, start + keyword.length, ';void (')
     // `let a` typed again must forget the old value.
     for (const { id, init } of declarations)
       if (init == null && kind === 'let') edits.insert(id.end, ' = void 0')
@@ -239,9 +256,12 @@ function waitsIn(node: AnyNode): AnyNode[] {
   return waits ? [node, ...inner] : inner
 }
 
-/** Wraps an await in a call of `awaited`, where an interrupt can stop the snippet. */
+/**
+ * Wraps an await in a call of `awaited`, where an interrupt can stop the snippet. The outer await keeps that call out of
+ * V8's messages, which quote the code, as in "(intermediate value).get is not a function".
+ */
 function gateOf(node: AnyNode): { around: AnyNode; open: string; close: string }[] {
-  if (node.type === 'AwaitExpression') return [{ around: node, open: '$shoal.awaited(', close: ')' }]
+  if (node.type === 'AwaitExpression') return [{ around: node, open: 'await $shoal.awaited(', close: ')' }]
   return node.type === 'ForOfStatement'
     ? [{ around: node.body, open: '{ $shoal.awaited(); ', close: '}' }]
     : []

@@ -135,6 +135,7 @@ describe('cells', () => {
     ['const ran = mesh.range(3); await ran.count(); ran', /^This is a plan: showing it runs no job/],
     ['plot(await mesh.range(100).histogram(5))', /^a chart of 5 values$/],
     ['.help', /\.fsck.*plot/s],
+    ['.help df.sample', /^DataFrame\.sample\n.*\/\/ → /s],
     ['.map(x => x)', /no command \.map/],
     ['console.table([{ a: 1, b: 2 }], ["b"])', /^b\n2$/],
     ['!echo é\n!exit 3\n!echo no', /^é\nCOMMAND_FAILED: `exit 3` ended with exit code 3$/],
@@ -343,6 +344,10 @@ describe('completion', () => {
     await offers('plot([], { ti', ['title'])
     await offers('untyped.se', ['secret'])
     await offers(`totals${'.map(f)'.repeat(60)} + untyped.se`, ['secret'])
+    await kernel.run(`const untypedRows = mesh.sql('select 1 as one, 2 as two').toDF()`)
+    await offers('untypedRows.where(e => e.', ['one', 'two'])
+    await offers('untypedRows.select(e => ({ n: rowNumber().', ['over'])
+    await offers('denseR', ['denseRank'])
     await offers('.sta', ['.status'])
     await expect
       .poll(async () => (await ask('inspect_request', typing('totals'))).data['text/plain'], {

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { beforeAll, expect, test } from 'vitest'
 import { shoal } from '../../support/cli/cli-process.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
@@ -66,7 +67,7 @@ test('evaluating a dataset prints its lineage, and errors are short and do not e
   session.type('small')
   const described = await session.expect(PROMPT)
   expect(described).toMatch(
-    /\(8\) filter at REPL1:1 \[1\]\s+\| +range at REPL1:1 \[0\]\s+nothing has run: call an action/,
+    /\(8\) filter at REPL1:1 \[1\]\s+\| +range at REPL1:1 \[0\]\s+this is a plan: an action runs it/,
   )
 
   session.type('await small.map(n => { throw new RangeError(`no ${n}`) }).count()')
@@ -117,6 +118,131 @@ test('a line that starts with a method call gets a hint to use .editor, which ac
   session.type('.map(n => n * 2).collect()')
   session.press(KEYS.ctrlD)
   await session.expect(/\[ 0, 2, 4, 6 \]\s+shoal> $/)
+})
+
+const CHAINS = [
+  'const even = mesh.range(10)',
+  '  // A comment does not end a chain.',
+  '  .filter(n => n % 2 === 0)',
+  '',
+  '\t.map(n => n * 1000)',
+  'await even.count()',
+  '.fsck /',
+  'await mesh',
+  `  .sql('select 6 * 7 as answer')`,
+  '  .first()',
+  'await even',
+  '  .sum()',
+  '',
+].join('\n')
+const CHAIN_RESULTS = /(?<!\d)5\r?\n[^]*HEALTHY[^]*\{ answer: 42 \}\r?\n[^]*(?<!\d)20000\r?\n/
+
+test.each([
+  ['a marked paste', (session: TerminalSession) => session.paste(CHAINS)],
+  ['a plain paste', (session: TerminalSession) => session.press(CHAINS.replaceAll('\n', '\r'))],
+  ['a paste with CRLF', (session: TerminalSession) => session.press(CHAINS.replaceAll('\n', '\r\n'))],
+])(
+  'in %s, a line with a dot continues the one before, and each statement prints its value',
+  async (_, send) => {
+    await using session = await open()
+    send(session)
+    expect(await session.expect(CHAIN_RESULTS)).not.toMatch(/error|has run already|is a plan/)
+  },
+)
+
+test('a paste may hold a query of several lines, and nothing runs after its .exit', async () => {
+  await using session = await open()
+  session.paste('.sql\nselect 6 * 7\n  as n;\nconst size = `a\n.b`\n\t.length\nsize * 1000\n')
+  await session.expect(/(?<!\d)42\s[^]*\n4000\s+shoal> $/)
+  session.paste(`.exit\nconsole.log('too ' + 'late')\n`)
+  expect(await session.exitCode()).toBe(0)
+  expect(session.written).not.toContain('too late')
+})
+
+test('a pipe continues chains too', async () => {
+  const result = await shoal(['repl'], { cwd, env, input: CHAINS })
+  expect(result).toMatchObject({ code: 0, stdout: expect.stringMatching(CHAIN_RESULTS), stderr: '' })
+})
+
+test('a pause in a marked paste does not end a chain, whose last line waits for Enter', async () => {
+  await using session = await open()
+  expect(session.written).toContain('\x1b[?2004h')
+  session.press(`${KEYS.pasteStart}await mesh.range(4)\r`)
+  // The pause is what is tested.
+  await setTimeout(300)
+  session.press(`${'  .map(n => n + 1)\r'.repeat(50)}  .sum()${KEYS.pasteEnd}`)
+  await session.expect(/\.sum\(\)$/)
+  session.press(KEYS.enter)
+  await session.expect(/(?<!\d)206\s+shoal> $/)
+  session.press(KEYS.ctrlD)
+  expect(await session.exitCode()).toBe(0)
+  await waitFor('the end of the paste mode', () => session.written.includes('\x1b[?2004l'))
+})
+
+test("Ctrl-C cancels a job of a pasted program's own connection, and drops the rest of the paste", async () => {
+  await using session = await open()
+  session.paste(
+    'await using own = await connect()\nawait own.range(0, 1, 1, 1)\n  .map(n => { while (true); return n })\n  .sum({ name: "pasted" })\nconst later = 1\n',
+  )
+  await session.expect(/pasted .*0 of 1 task/)
+  session.press(KEYS.ctrlC)
+  await session.expect(/interrupted: .*cancelled: interrupted at the terminal[^]*shoal> $/)
+  session.type('typeof later')
+  await session.expect(/'undefined'\s+shoal> $/)
+})
+
+test('a DataFrame prints its columns, a cached RDD no false claim, and .help the reference', async () => {
+  const input = [
+    `mesh.parallelize([{ shop: 'Oslo', share: 0.5 }]).toDF()`,
+    'const cached = mesh.range(3).cache()',
+    'await cached.count()',
+    'cached',
+    '.help df.sample',
+  ].join('\n')
+  const { code, stdout, stderr } = await shoal(['repl'], { cwd, env, input })
+  expect(code).toBe(0)
+  expect(stdout).toMatch(/^column +type\nshop +VARCHAR\nshare +DOUBLE\n3\nDataFrame\.sample\n[^]*\/\/ → /)
+  expect(stderr).toMatch(/range at REPL2[^]*this is a plan/)
+})
+
+test('Tab offers the methods of groups and the columns of a callback, and runs no job', async () => {
+  const mesh = await cluster().connect()
+  await mesh.fs.put('/tab/sales.csv', 'shop,cents\nOslo,250\n', { parents: true, overwrite: true })
+  await using session = await open()
+  session.paste(
+    [
+      'let jobs = 0; void mesh.onJobEvent(({ type }) => { if (type === "submitted") jobs++ })',
+      `const sales = mesh.read.csv('/tab/sales.csv')`,
+      'const squares = mesh.range(3).map(root => ({ root, square: root * root })).toDF()',
+      'const hidden = (() => squares)()',
+      `'rea' + 'dy'\n`,
+    ].join('\n'),
+  )
+  await session.expect(/'ready'\s+shoal> $/)
+  const completes = async (typed: string, completed: RegExp): Promise<void> => {
+    session.press(typed + KEYS.tab)
+    await session.expect(completed)
+    session.press(KEYS.ctrlC)
+    await session.expect(PROMPT)
+  }
+  await completes('mesh.read.parq', /read\.parquet$/)
+  await completes(`sales.groupBy('shop').pi`, /\.pivot$/)
+  await completes(`sales.select('shop').withC`, /\.withColumns$/)
+  await completes('sales.where(e => e.ce', /e\.cents$/)
+  await completes('squares.where(e => e.sq', /e\.square$/)
+  session.type(`'jobs: ' + jobs`)
+  await session.expect(/'jobs: 0'\s+shoal> $/)
+
+  // Only an action tells the columns of rows that a function has made.
+  session.type(`await hidden.count(); jobs = 0; 'coun' + 'ted'`)
+  await session.expect(/'counted'\s+shoal> $/)
+  await completes('hidden.where(e => e.sq', /e\.square$/)
+  session.type('[jobs, await hidden.agg(e => ({ n: e.square.sum() })).first()]')
+  await session.expect(/\[ 0, \{ n: 5 \} \]\s+shoal> $/)
+  session.type('.help hidden.limit')
+  await session.expect(/DataFrame\.limit[^]*Keeps the first[^]*shoal> $/)
+  session.type('.help')
+  await session.expect(/\.editor[^]*\.help +List the commands[^]*shoal> $/)
 })
 
 test('Tab completes members, methods of operator results, and paths in the mesh', async () => {

@@ -211,6 +211,16 @@ describe('the installed package', () => {
       expect(await command(['repl'], input)).toMatchObject({ stdout: '20\ntrue\n' })
     })
 
+    test('explains a method in the REPL, and completes by type without TypeScript', async () => {
+      const help = await command(['repl'], '.help df.sample\n')
+      expect(help.stdout).toMatch(/^DataFrame\.sample\n[^]*\/\/ → /)
+      await using kernel = await KernelClient.start({ cwd: folder.path, argv: kernelCommand(program()) })
+      await kernel.run(`const df = mesh.sql('select 1 as one').toDF()`)
+      const code = `df.groupBy('one').agg(e => ({ n: e.`
+      const complete = () => kernel.ended(kernel.send('complete_request', { code, cursor_pos: code.length }))
+      await expect.poll(async () => (await complete()).reply.matches, { timeout: 90_000 }).toEqual(['one'])
+    })
+
     test('runs a notebook, which completes from its types', async () => {
       await symlink(join(MODULES, 'typescript'), join(folder.path, 'node_modules/typescript'))
       await using kernel = await KernelClient.start({ cwd: folder.path, argv: kernelCommand(program()) })

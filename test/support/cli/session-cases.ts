@@ -26,6 +26,22 @@ const OWN_NAMES: Step[] = [
   ['void ({ process, Map, setTimeout, Promise, Object, Symbol, globalThis, console } = global)'],
 ]
 
+const LIBRARY: Step[] = [
+  [`const three = mesh.sql('from range(3)').toDF()`],
+  ['await three.agg(() => ({ n: count() })).first()', '{ n: 3 }'],
+  [`const twice = udf('INTEGER', pure(n => 2 * Number(n)))`],
+  ['await three.agg(e => ({ n: twice(e.range).max() })).first()', '{ n: 4 }'],
+  [`const hashed = () => portableHash('a') + new ShoalError('EMPTY_RDD', {}, '').code`],
+  [`hashed() === ${inTask('hashed()')}`, 'true'],
+  ['const seen = everywhere(() => new WeakSet())'],
+  [inTask('seen.has(seen)'), 'false'],
+  ['let count = 1, array; function rank() { return 2 }; class Table { n = 3 }'],
+  [`import { sep as when } from 'node:path'`],
+  [inTask('[count, typeof array, rank(), new Table().n, when].join()'), `'1,undefined,2,3,/'`],
+  [`import { count } from 'shoal'`],
+  ['await three.agg(() => ({ n: count() })).first()', '{ n: 3 }'],
+]
+
 const IMPORTS: Step[] = [
   [`import { writeFileSync as put } from 'node:fs'`],
   write('shapes.ts', 'export interface Shape {}\nexport const sides: number = 3'),
@@ -73,4 +89,4 @@ const EDITS: Step[] = [
 ]
 
 /** One session on a mesh, which must give the same output in the REPL and a notebook. Steps depend on earlier ones. */
-export const SESSION_STEPS: Step[] = [...OWN_NAMES, ...IMPORTS, ...EDITS]
+export const SESSION_STEPS: Step[] = [...LIBRARY, ...OWN_NAMES, ...IMPORTS, ...EDITS]

@@ -4,7 +4,15 @@ import { commandEnvironment, PROGRAM } from './cli-process.ts'
 import { waitFor } from '../wait-for.ts'
 
 /** Keys as terminals send them. */
-export const KEYS = { enter: '\r', ctrlC: '\x03', ctrlD: '\x04', tab: '\t', up: '\x1b[A' } as const
+export const KEYS = {
+  enter: '\r',
+  ctrlC: '\x03',
+  ctrlD: '\x04',
+  tab: '\t',
+  up: '\x1b[A',
+  pasteStart: '\x1b[200~',
+  pasteEnd: '\x1b[201~',
+} as const
 
 /** Runs a `shoal` command in a pseudo-terminal, so that tests can type input and read the screen. */
 export class TerminalSession implements AsyncDisposable {
@@ -41,6 +49,11 @@ export class TerminalSession implements AsyncDisposable {
   /** Types a line and Enter. */
   type(line: string): void {
     this.press(line + KEYS.enter)
+  }
+
+  /** Sends text as a terminal does in bracketed paste mode. */
+  paste(text: string): void {
+    this.press(KEYS.pasteStart + text.replaceAll('\n', KEYS.enter) + KEYS.pasteEnd)
   }
 
   /**

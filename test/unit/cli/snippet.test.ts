@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { Evaluator, prepare } from '../../../src/cli/repl/evaluator.ts'
 import { shadows } from '../../../src/cli/repl/shadows.ts'
 import { IncompleteSnippet } from '../../../src/cli/repl/snippet-parser.ts'
+import { disposeResources, LIBRARY_NAMES } from '../../../src/cli/repl/snippet-runtime.ts'
 import { snippetOf } from '../../../src/cli/repl/snippet.ts'
 import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
 import { createLocal } from '../../../src/index.ts'
@@ -16,6 +17,32 @@ async function session(...lines: string[]): Promise<unknown> {
 
 test.each(SNIPPET_CASES)('%s', async (_claim, lines, value) => {
   expect(await session(...lines)).toBe(value)
+})
+
+test.each([
+  '(await later(1)).get(0)',
+  '(await later(1))()',
+  'const [a] = await later(1)',
+  'const { a } = await later(null)',
+  'new (await later(1))()',
+  'for (const a of await later(1));',
+])('the error of %j has no internal name', async source => {
+  const error = await session(source).catch((thrown: unknown) => thrown)
+  expect(error).toBeInstanceOf(TypeError)
+  expect(String(error)).not.toMatch(/shoal|awaited/)
+})
+
+test('a `using` that ends a snippet lasts until the session ends', async () => {
+  const open = 'await using open = await later({ isOpen: true, [Symbol.dispose]() { this.isOpen = false } });'
+  expect(await session(open, 'open.isOpen')).toBe(true)
+  expect(await session('using URL = open', 'URL.isOpen')).toBe(true)
+  await disposeResources()
+  expect(await session('void (URL = global.URL)', 'open.isOpen')).toBe(false)
+})
+
+test("no export of the package replaces one of Node's globals", () => {
+  expect(LIBRARY_NAMES).toContain('count')
+  expect(LIBRARY_NAMES.filter(name => shadows.isReserved(name))).toEqual([])
 })
 
 test.each([

@@ -1,5 +1,5 @@
 import { StringDecoder } from 'node:string_decoder'
-import { hookModules } from '../../repl/snippet-runtime.ts'
+import { hookModules, importLibrary } from '../../repl/snippet-runtime.ts'
 import { bundleOf } from '../display/bundle.ts'
 import { html } from '../display/markup.ts'
 import { plot } from '../display/plot.ts'
@@ -19,11 +19,12 @@ function clear(): void {
   cell?.output.clear()
 }
 
-/** What cells have in scope beside `mesh`. */
+/** What cells have in scope beside `mesh` and the package's exports. */
 export const CELL_GLOBALS = { plot, display, html, clear }
 
-/** Defines `CELL_GLOBALS` and installs the module hooks. */
+/** Defines the package's exports and `CELL_GLOBALS`, and installs the module hooks. */
 export function installCellGlobals(): void {
+  importLibrary()
   Object.assign(globalThis, CELL_GLOBALS)
   hookModules()
 }

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Mesh } from '../../../node/index.ts'
+import { helpOn } from '../../repl/assist/help.ts'
 import { OPERATOR_COMMANDS } from '../../repl/operator-commands.ts'
 import { listTables } from '../../sql/list-tables.ts'
 import { preformatted } from '../display/markup.ts'
@@ -51,7 +52,13 @@ const DOT_COMMANDS: ReadonlyMap<string, DotCommand> = new Map([
       },
     },
   ],
-  ['help', { help: 'This list', run: async () => preformatted(helpText()) }],
+  [
+    'help',
+    {
+      help: 'This list, or the reference of a function or method: .help df.sample',
+      run: async (_mesh, subject) => preformatted(subject === '' ? helpText() : helpOn(subject)),
+    },
+  ],
 ])
 
 export const DOT_NAMES: readonly string[] = [...DOT_COMMANDS.keys()].map(name => `.${name}`)

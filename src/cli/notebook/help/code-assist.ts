@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import type { Mesh } from '../../../node/index.ts'
-import { complete, valueOf, type Completions } from '../../repl/completion.ts'
+import { complete, isInPath, valueAtEnd, wordAtEnd, type Completions } from '../../repl/assist/completion.ts'
 import { isCode } from '../cell/cell-source.ts'
 import { DOT_NAMES } from '../cell/dot-commands.ts'
 import { shortened } from '../display/showable.ts'
@@ -13,13 +13,11 @@ interface CursorRequest {
   cursor_pos: number
 }
 
-/** How much of the text before the cursor is searched for a chain of names. */
-const CHAIN_CHARS_MAX = 500
 const VALUE_CHARS_MAX = 2_000
 
 /**
- * Completion (Tab) and inspection (Shift-Tab). Uses types if TypeScript is installed and replies in time, else run-time
- * names as in the REPL.
+ * Completion (Tab) and inspection (Shift-Tab). Uses types if TypeScript is installed and replies in time, and
+ * otherwise what the REPL infers, which includes the columns of untyped DataFrames.
  */
 export class CodeAssist implements Disposable {
   readonly #types = new TypeScriptService()
@@ -59,14 +57,13 @@ export class CodeAssist implements Disposable {
 
   async #matches(before: string, after: string): Promise<Completions> {
     if (/^\.\w*$/.test(before)) return [DOT_NAMES.filter(name => name.startsWith(before)), before]
-    const line = lastChain(before)
-    const word = /[\p{ID_Continue}$]*$/u.exec(line)?.[0] ?? ''
-    // Reading `mesh` throws while there is none.
-    const byNames = await complete(line, this.#mesh()).catch((): Completions => [[], word])
-    if (byNames[1].startsWith('/')) return byNames
-    if (!isCode(before)) return [[], word]
-    const typed = (await this.#types.complete(before, after)).filter(name => name.startsWith(word))
-    return typed.length > 0 ? [typed, word] : byNames
+    const word = wordAtEnd(before)
+    const isPath = isInPath(before)
+    if (!isPath && !isCode(before)) return [[], word]
+    const typed = isPath
+      ? []
+      : (await this.#types.complete(before, after)).filter(name => name.startsWith(word))
+    return typed.length > 0 ? [typed, word] : await complete(before, this.#mesh())
   }
 }
 
@@ -75,15 +72,9 @@ function splitAtCursor({ code, cursor_pos }: CursorRequest): [before: string, af
   return [before, code.slice(before.length)]
 }
 
-/** The last line, with the lines above it that it continues by a dot. */
-function lastChain(before: string): string {
-  const joined = before.slice(-CHAIN_CHARS_MAX).replaceAll(/\s+(?=\??\.)/g, '')
-  return joined.slice(joined.lastIndexOf('\n') + 1)
-}
-
 function valueText(upToName: string): string | undefined {
   try {
-    const value = valueOf(/[\w$.]*$/.exec(lastChain(upToName))?.[0] ?? '')
+    const value = valueAtEnd(upToName)
     return value === undefined ? undefined : shortened(inspect(value, { depth: 1 }), VALUE_CHARS_MAX)
   } catch {
     return undefined

@@ -3,6 +3,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { z } from 'zod'
 import { raceAbort, withDeadline } from '../../../base/time/deadline.ts'
 import { moduleBeside } from '../../../base/process/module-url.ts'
+import { LIBRARY_NAMES } from '../../repl/snippet-runtime.ts'
 import { NOTEBOOK } from '../config.ts'
 import { LanguageServer } from './language-server.ts'
 
@@ -108,6 +109,8 @@ function documentOf(cells: readonly string[]): string {
   return [
     'export {}',
     ...new Set(cells.flatMap(cell => cell.match(IMPORT) ?? []).toReversed()),
+    // They are global, so that a cell's import of the same name wins.
+    `declare global { const { ${LIBRARY_NAMES.join(', ')} }: typeof ${own('../../../index')} }`,
     `declare const mesh: ${own('../../../node/client/mesh')}.Mesh`,
     `declare const { plot, display, html, clear }: typeof ${own('../cell/cell-globals')}.CELL_GLOBALS`,
     ...cells.map(cell => `;{\n${cell.replaceAll(IMPORT, '')}`),
