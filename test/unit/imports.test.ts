@@ -41,7 +41,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
     { submit: 'back-up-schedules submit-job' },
-    { repl: 'completion evaluator operator-commands repl snippet-parser snippet-runtime' },
+    { repl: 'assist/completion assist/help evaluator operator-commands repl snippet-parser snippet-runtime' },
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
       peer: 'joined-peer listen-address local-peers machine-shares one-peer peer-process recover start-record',
@@ -52,6 +52,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/cli/commands': [{ fs: '*' }],
   'src/cli/files': [{ sync: 'sync' }],
+  'src/cli/repl': [{ assist: 'completion help', input: 'key-queue piped-lines' }],
   'src/cli/notebook': [
     { help: 'code-assist' },
     { cell: 'cell cell-runner cell-source dot-commands traceback' },
@@ -158,7 +159,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions actions/file-bytes appending cache-all context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names pinned-copy rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write',
+        'actions/element-actions actions/file-bytes appending cache-all context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names pinned-copy rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write without-jobs',
     },
     { optimizer: '*' },
     {
