@@ -157,6 +157,8 @@ describe('cells', () => {
     expect(await shows('.sql from numbers where n < 0')).toBe('n\nno rows')
     expect(await shows('.tables')).toMatch(/^name +source +columns\nnumbers /)
     expect(await shows('.sql selec 1')).toMatch(/^SQL_INVALID/)
+    const script = ".sql create view letters as select 'x' as s; select s::int from letters"
+    expect(await shows(script)).toMatch(/took effect.*statement 1: created the view letters/s)
   })
 
   test('evaluate user_expressions without output, and report errors per expression', async () => {

@@ -4,7 +4,9 @@ import type { Mesh } from '../../../node/index.ts'
 import { helpOn } from '../../repl/assist/help.ts'
 import { OPERATOR_COMMANDS } from '../../repl/operator-commands.ts'
 import { listTables } from '../../sql/list-tables.ts'
+import { bundleOf } from '../display/bundle.ts'
 import { preformatted } from '../display/markup.ts'
+import { SHOW } from '../display/showable.ts'
 
 interface DotCommand {
   help: string
@@ -37,8 +39,15 @@ const DOT_COMMANDS: ReadonlyMap<string, DotCommand> = new Map([
     {
       help: "SQL, which may have many lines: .sql select * from '/sales.csv'",
       run: async (mesh, text, signal) => {
-        const { command, table, message } = await (await mesh()).execute(text, { asText: true, signal })
-        return command === 'SELECT' ? table : preformatted(message)
+        const result = await (await mesh()).execute(text, { asText: true, signal })
+        if (result.command !== 'SELECT') return preformatted(result.message)
+        try {
+          const bundle = await bundleOf(result.table, signal)
+          return { [SHOW]: () => bundle }
+        } catch (error) {
+          const { withEarlierEffects } = await import('../../../sql/serving.ts')
+          throw withEarlierEffects(error, result)
+        }
       },
     },
   ],
