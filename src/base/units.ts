@@ -47,16 +47,27 @@ export function counted(count: number, thing: string): string {
   return `${count} ${count === 1 ? thing : `${thing.replace(/(?<=[^aeiou])y$/, 'ie')}s`}`
 }
 
+/** '1,200', or 'at least 1,200' for a count that may be too low. */
+export function atLeast(count: number, isIncomplete: boolean): string {
+  return `${isIncomplete ? 'at least ' : ''}${count.toLocaleString('en-US')}`
+}
+
 /** '1,200 calls finished, 3 failed, 16 waiting, 41.5/s'. Counts of 0 are left out. */
 export function humanCalls(
-  calls: Record<'finished' | 'failed' | 'retried' | 'waiting' | 'running' | 'perSecond', number>,
+  calls: Record<'finished' | 'failed' | 'retried' | 'waiting' | 'running' | 'perSecond', number> & {
+    repeated?: number
+    isIncomplete?: boolean
+    isRepeatedIncomplete?: boolean
+  },
 ): string {
-  const { finished, perSecond } = calls
+  const { finished, perSecond, repeated = 0, isIncomplete = false, isRepeatedIncomplete = false } = calls
   const others = (['failed', 'retried', 'waiting', 'running'] as const)
     .filter(name => calls[name] > 0)
     .map(name => `${calls[name].toLocaleString('en-US')} ${name}`)
+  if (repeated > 0) others.push(`${atLeast(repeated, isRepeatedIncomplete)} repeated`)
+  else if (isRepeatedIncomplete) others.push('an unknown number repeated')
   const [amount, unit] = perSecond < 1 ? [perSecond * 60, 'min'] : [perSecond, 's']
   const rate = `${amount.toLocaleString('en-US', { maximumFractionDigits: 1 })}/${unit}`
-  const first = `${finished.toLocaleString('en-US')} ${finished === 1 ? 'call' : 'calls'} finished`
+  const first = `${atLeast(finished, isIncomplete)} ${finished === 1 ? 'call' : 'calls'} finished`
   return [first, ...others, rate].join(', ')
 }

@@ -250,6 +250,11 @@ function missingLines(view: JobView, { silent, nameOf }: ReportOptions): string[
   for (const { term, after, before } of view.gaps)
     lines.push(`  of term ${term}, events ${after + 1} to ${before - 1} are missing`)
   if (view.dropped > 0) lines.push(`  ${grouped(view.dropped)} events of single tasks were dropped`)
+  for (const { id, measured, done } of view.stages)
+    if (measured < done)
+      lines.push(
+        `  the sums of stage ${id} have only ${grouped(measured)} of its ${counted(done, 'finished task')}`,
+      )
   return lines
 }
 

@@ -99,11 +99,9 @@ export function tasksDone<Job extends GroupedJob>(
 }
 
 /** The plan in the events of a query's latest job, with the size of that job's result. */
-export function planOf({ query, status, stages, gaps, leaders }: JobView): QueryPlan | undefined {
-  const sums = stages.at(-1)?.sums
-  // Tasks whose events died with a leader are missing from the sums.
-  const isWhole = status === 'done' && gaps.length === 0 && leaders.length === 1
-  if (query === undefined || !isWhole || sums === undefined) return query
+export function planOf({ query, status, stages }: JobView): QueryPlan | undefined {
+  const { sums, measured, tasks } = stages.at(-1) ?? {}
+  if (query === undefined || status !== 'done' || sums === undefined || measured !== tasks) return query
   const output = { rows: sums.outRecords, bytes: sums.outBytes }
   const steps = query.steps.map((each, at) => (at === query.resultStep ? { ...each, ...output } : each))
   return { ...query, steps }

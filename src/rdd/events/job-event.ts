@@ -44,7 +44,7 @@ const summed = {
   cpuMs: amount,
   /** Bytes read from files. */
   inBytes: amount,
-  /** Rows read from files, shuffles, memory and literals. */
+  /** Rows read from files, shuffles, memory and literals. For SQL, the rows that it has produced. */
   inRecords: amount,
   /** Bytes of the result or of part files. */
   outBytes: amount,
@@ -93,16 +93,23 @@ const stageTotals = documented({
   /** The longest run time of a task. */
   taskMsMax: amount,
 })
-/** The metrics of a stage's finished tasks, summed for one leader. Recomputed tasks count again. */
+/** The metrics of a stage's finished tasks, summed for one leader. A recomputed task counts once. */
 export type StageTotals = z.infer<typeof stageTotals>
 
-const stageCalls = documented({
+const endedCalls = {
   /** Calls that have succeeded. */
   finished: count,
   /** Calls whose last try has failed, including those that `onError` has replaced. */
   failed: count,
   /** Tries that have failed and were repeated. */
   retried: count,
+}
+
+const attemptCalls = documented(endedCalls)
+export type AttemptCalls = z.infer<typeof attemptCalls>
+
+const stageCalls = documented({
+  ...endedCalls,
   /** Calls that wait for a retry, for Retry-After or for `ratePerSecond`. */
   waiting: count,
   /** Calls in flight. */
@@ -112,7 +119,7 @@ const stageCalls = documented({
 })
 /**
  * The calls of a stage's `mapAsync`, `flatMapAsync`, `forEachAsync` and `mapBatches`, for which a batch is one call.
- * Those of failed and lost attempts count too.
+ * One leader counts them, including those of failed and lost attempts. In a {@link StageView}, each task counts once.
  */
 export type StageCalls = z.infer<typeof stageCalls>
 
@@ -296,7 +303,10 @@ export const jobEventSchema = z.discriminatedUnion('type', [
   }),
   documented({
     ...base,
-    /** The job is over. The leader waits up to 500 ms for the last task reports, so this may follow the result. */
+    /**
+     * The job is over. The leader waits up to 500 ms for the last task reports, so this may follow the result. If the
+     * program then fails to merge the results, a second one has that error.
+     */
     type: z.literal('job-ended'),
     /** How the job ended. */
     status: z.enum(['done', 'failed', 'cancelled']),
@@ -383,6 +393,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     leaderMs: amount,
     /** The metrics of a successful attempt. */
     figures: taskFigures.exactOptional(),
+    /** Its calls, if it makes any. Those of a lost or cancelled attempt are as it has last reported them. */
+    calls: attemptCalls.exactOptional(),
     /** The error code of a failed attempt. */
     code: z.string().exactOptional(),
     /** Its error message, truncated to 500 characters. */

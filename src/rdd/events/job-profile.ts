@@ -9,10 +9,14 @@ import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 export function profileOf(events: readonly JobEvent[]): StepProfile | undefined {
   const ends = events.filter(event => event.type === 'stage-ended')
   const stages = events.findLast(event => event.type === 'job-started')?.stages
-  const own = stages?.findLast(({ runsSql }) => runsSql)?.id
+  const own = stages?.findLast(({ runsSql }) => runsSql)
+  const ownEnds = ends.filter(({ stage }) => stage === own?.id)
+  // A later leader has only repeated some of these tasks.
+  const whole = ownEnds.findLast(({ finished }) => finished === own?.tasks)
+  if (whole !== undefined) return whole.profile
   // A stage that runs again reports its earlier tasks of that term too.
   const byTerm = new Map<number, StepProfile>()
-  for (const { stage, term, profile } of ends) if (stage === own && profile) byTerm.set(term, profile)
+  for (const { term, profile } of ownEnds) if (profile) byTerm.set(term, profile)
   return byTerm.values().reduce<StepProfile | undefined>(addProfiles, undefined)
 }
 

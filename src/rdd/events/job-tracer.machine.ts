@@ -20,7 +20,7 @@ import type {
   SchedulerEffect,
   SchedulerEvent,
 } from '../scheduler/scheduler-types.ts'
-import { StageCallCounter } from './stage-calls.ts'
+import { callsField, StageCallCounter } from './stage-calls.ts'
 import { StageMetrics } from './stage-metrics.ts'
 import { attemptKey, type CallCounts, type TaskId } from '../plan/task.ts'
 
@@ -409,7 +409,8 @@ export class JobTracer {
     const job = this.#jobs.get(jobId)
     if (job === undefined && id.term < this.#term) this.#early.add(report, this.#nowMs)
     if (job === undefined || job.ended || job.stages[id.stage] === undefined) return
-    const attempt = this.#take(job, id, callsIn(outcome))
+    const calls = callsIn(outcome) ?? job.stages[id.stage]?.calls?.latest(attemptKey(id))
+    const attempt = this.#take(job, id, calls)
     if (attempt === undefined) {
       // In this term it is a duplicate, or was cancelled. For earlier terms only duplicates can be detected.
       const key = attemptKey(id)
@@ -431,7 +432,7 @@ export class JobTracer {
       const { node, map, peer: from } = outcome.fetch
       this.#emit(job, { type: 'fetch-failed', ...named, node, map, from, code: outcome.error.code })
     }
-    this.#emitTaskEnd(job, { type: 'task-ended', ...named, leaderMs, ...fields })
+    this.#emitTaskEnd(job, { type: 'task-ended', ...named, leaderMs, ...fields, ...callsField(calls) })
     if (figures === undefined || !('metrics' in outcome)) return
     const { outputLines: lines = 0, outputSuppressed: suppressed = 0 } = outcome.metrics
     if (lines + suppressed > 0) this.#emitDroppable(job, { type: 'task-output', ...named, lines, suppressed })
@@ -475,7 +476,8 @@ export class JobTracer {
   }
 
   #endAttempt(job: TracedJob, id: TaskId, outcome: 'lost' | 'cancelled'): void {
-    const attempt = this.#take(job, id)
+    const calls = job.stages[id.stage]?.calls?.latest(attemptKey(id))
+    const attempt = this.#take(job, id, calls)
     if (attempt === undefined) return
     const leaderMs = id.term === this.#term ? this.#nowMs - attempt.startedMs : 0
     this.#emitTaskEnd(job, {
@@ -483,11 +485,12 @@ export class JobTracer {
       ...this.#attemptFields(id, attempt.peer),
       leaderMs,
       outcome,
+      ...callsField(calls),
     })
   }
 
   /** Removes and returns a running attempt. Returns undefined if it is unknown or has already ended. */
-  #take(job: TracedJob, id: TaskId, calls?: CallCounts): Attempt | undefined {
+  #take(job: TracedJob, id: TaskId, calls: CallCounts | undefined): Attempt | undefined {
     const key = taskKey(id)
     const attempts = job.running.get(key)
     const index =
@@ -497,8 +500,7 @@ export class JobTracer {
     if (attempts.length === 0) job.running.delete(key)
     const stage = job.stages[id.stage]!
     stage.running -= 1
-    const counter = calls === undefined ? stage.calls : callsOf(stage)
-    counter?.end(attemptKey(id), this.#nowMs, calls)
+    if (calls !== undefined) callsOf(stage).end(attemptKey(id), this.#nowMs, calls)
     if (id.term !== this.#term) job.reportedEnds.add(attemptKey(id))
     return attempt
   }

@@ -99,8 +99,10 @@ export interface StageView extends PlannedStage {
   retried: number
   /** Attempts that failed or were lost. */
   failed: number
-  /** The summed metrics of its finished tasks. */
+  /** The summed metrics of its finished tasks. A task that ran again counts once. */
   sums: StageSums
+  /** The number of tasks in `sums`. It is below `done` if events were lost with a leader, or outputs existed already. */
+  measured: number
   /** The median run time of its tasks. */
   taskMsMedian: number
   /** The longest run time of a task. */
@@ -111,10 +113,20 @@ export interface StageView extends PlannedStage {
   durationMs: number
   /** Its skewed partitions, worst first. */
   skew: Skew[]
-  /** Its calls, if it makes any. After a change of leader, those of tasks that had ended before are missing. */
-  calls?: StageCalls
+  /** Its calls, if it makes any. */
+  calls?: CallsView
   /** Where its tasks spent their time, once it has ended, if it ran long enough to be sampled. */
   samples?: StageSamples
+}
+
+/** The calls of a stage, over all leaders of its job. Each task counts with one of its attempts. */
+export interface CallsView extends StageCalls {
+  /** The finished and failed calls of the other attempts, whose tasks ran again. */
+  repeated: number
+  /** `finished`, `failed` and `retried` may be too low, because a task or a leader ended before it could report. */
+  isIncomplete: boolean
+  /** `repeated` may be too low for that reason. */
+  isRepeatedIncomplete: boolean
 }
 
 /** The work that one executor did for a job. */

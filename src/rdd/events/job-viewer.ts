@@ -1,5 +1,7 @@
-import type { JobEvent, JobEventOf, TaskFigures } from './job-event.ts'
-import type { FinishedTask, JobView, PeerView, Span, StageSums, StageView } from './job-view.ts'
+import { CallSums } from './call-sums.ts'
+import type { JobEvent, JobEventOf } from './job-event.ts'
+import type { FinishedTask, JobView, PeerView, Span, StageView } from './job-view.ts'
+import { sumsOf, TaskSums } from './stage-sums.ts'
 import { isOrdinary } from './task-outcome.ts'
 
 /** Called for each ended attempt, with its `task-ended` event if there is one. */
@@ -19,8 +21,8 @@ export class JobViewer {
   readonly #view: JobView
   readonly #running = new Map<string, Span>()
   readonly #peers = new Map<string, PeerView>()
-  /** Task metrics, keyed by stage and term. */
-  readonly #sums = new Map<string, StageSums>()
+  /** By stage. */
+  readonly #sums: { tasks: TaskSums; calls: CallSums }[] = []
   readonly #times = new Map<number, number[]>()
   readonly #doneTasks = new Set<string>()
   readonly #begunTasks = new Set<string>()
@@ -82,7 +84,7 @@ export class JobViewer {
         this.#onStageEnded(event)
         break
       case 'stage-calls':
-        this.#stage(event.stage).calls = event.calls
+        this.#sumsOf(event.stage).calls.report(event.calls)
         break
       case 'task-started':
         this.#onTaskStarted(event)
@@ -117,12 +119,7 @@ export class JobViewer {
   view(): JobView {
     return {
       ...this.#view,
-      stages: this.#view.stages.map(stage => ({
-        ...stage,
-        ...this.#metricsOf(stage),
-        // Events of single tasks may be missing.
-        done: stage.state === 'done' ? Math.max(stage.done, stage.tasks) : stage.done,
-      })),
+      stages: this.#view.stages.map(stage => this.#withMetrics(stage)),
       peers: [...this.#peers.values()].map(peer => ({ ...peer })),
       running: [...this.#running.values()],
     }
@@ -143,6 +140,9 @@ export class JobViewer {
     view.leaders.push({ peer: leader, term, sinceMs: timeMs })
     // Planning is deterministic, so the stages equal the previous leader's. Its attempts are adopted or rerun.
     for (const planned of event.stages) Object.assign(this.#stage(planned.id), planned)
+    if (event.resumed || view.leaders.length > 1)
+      for (const { id, state } of view.stages)
+        this.#sumsOf(id).calls.changeLeader(state === 'running' || view.leaders.length === 1)
     // A leader reports only the time that a stage ran in its own term.
     for (const [id, sinceMs] of this.#since) this.#stage(id).durationMs += Math.max(0, timeMs - sinceMs)
     this.#since.clear()
@@ -205,7 +205,7 @@ export class JobViewer {
   }
 
   #onStageEnded(event: JobEventOf<'stage-ended'>): void {
-    const { stage: id, term, outcome, durationMs, totals, skew, calls, samples } = event
+    const { stage: id, outcome, durationMs, finished, totals, skew, calls, samples } = event
     const stage = this.#stage(id)
     // A new leader reports a stage that finished under its predecessor as skipped.
     if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
@@ -213,13 +213,12 @@ export class JobViewer {
     stage.durationMs += durationMs
     this.#since.delete(id)
     if (skew !== undefined) stage.skew = skew
-    if (calls !== undefined) stage.calls = calls
+    if (calls !== undefined) this.#sumsOf(id).calls.report(calls)
     // Of a stage that ran several times, the longest sampling says most.
     if (samples && samples.sampledMs > (stage.samples?.sampledMs ?? 0)) stage.samples = samples
     if (totals === undefined) return
-    const { taskMsMedian, taskMsMax, ...sums } = totals
-    this.#sums.set(`${id} ${term}`, sums)
-    if (!this.#times.has(id)) this.#times.set(id, [taskMsMedian, taskMsMax])
+    this.#sumsOf(id).tasks.addTotals(totals, finished)
+    if (!this.#times.has(id)) this.#times.set(id, [totals.taskMsMedian, totals.taskMsMax])
   }
 
   #onTaskStarted(event: Omit<JobEventOf<'task-started'>, 'v' | 'type' | 'jobId' | 'seq'>): void {
@@ -257,6 +256,7 @@ export class JobViewer {
       }
       this.#addSpan({ ...span, endedMs: event.timeMs, outcome }, event)
     }
+    if (outcome !== 'returned') this.#sumsOf(id).calls.addAttempt(event)
     if (outcome === 'lost') counts.lost += 1
     if (!isOrdinary(outcome)) {
       if (outcome !== 'lost') counts.failed += 1
@@ -276,16 +276,11 @@ export class JobViewer {
     counts.inBytes += figures.inBytes + figures.shuffleReadBytes
     counts.inRecords += figures.inRecords
     counts.spilledBytes += figures.spilledBytes
-    this.#addSums(`${id} ${event.term}`, figures)
+    this.#sumsOf(id).tasks.addTask(partition, figures)
     const times = this.#times.get(id)
     if (times === undefined) this.#times.set(id, [figures.durationMs])
     else times.push(figures.durationMs)
     this.#addSlowest({ stage: id, partition, attempt, peer, leaderMs, figures })
-  }
-
-  #addSums(key: string, figures: TaskFigures): void {
-    // If the stage is rerunning, its next `stage-ended` replaces these sums.
-    this.#sums.set(key, addToSums(this.#sums.get(key) ?? noSums(), figures))
   }
 
   #addSlowest(task: FinishedTask): void {
@@ -295,11 +290,26 @@ export class JobViewer {
     slowest.length = Math.min(slowest.length, SLOWEST_MAX)
   }
 
-  #metricsOf({ id }: StageView): Pick<StageView, 'sums' | 'taskMsMedian' | 'taskMsMax'> {
-    const sums = noSums()
-    for (const [key, each] of this.#sums) if (key.startsWith(`${id} `)) addToSums(sums, each)
+  #withMetrics(stage: StageView): StageView {
+    const { id, state, tasks } = stage
+    const sums = this.#sumsOf(id)
+    // Events of single tasks may be missing.
+    const done = state === 'done' ? Math.max(stage.done, tasks) : stage.done
+    const running = this.#running.values().flatMap(span => (span.stage === id ? [span.partition] : []))
+    const calls = sums.calls.view({ ...stage, done }, new Set(running))
     const times = (this.#times.get(id) ?? []).toSorted((a, b) => a - b)
-    return { sums, taskMsMedian: times[times.length >> 1] ?? 0, taskMsMax: times.at(-1) ?? 0 }
+    return {
+      ...stage,
+      ...sums.tasks.view(),
+      ...(calls && { calls }),
+      done,
+      taskMsMedian: times[times.length >> 1] ?? 0,
+      taskMsMax: times.at(-1) ?? 0,
+    }
+  }
+
+  #sumsOf(stage: number): { tasks: TaskSums; calls: CallSums } {
+    return (this.#sums[stage] ??= { tasks: new TaskSums(), calls: new CallSums() })
   }
 
   #stage(id: number): StageView {
@@ -321,7 +331,8 @@ export class JobViewer {
 }
 
 /**
- * Summarizes the events of one job, which must be in order. It adds up the counts of all leaders. An attempt whose end
+ * Summarizes the events of one job, which must be in order. It adds up the counts of all leaders, and
+ * counts each task once. An attempt whose end
  * was lost in a failover counts as done if its task is done, and otherwise as lost.
  * @example
  * const { jobId } = await mesh.range(100).detached().count()
@@ -334,47 +345,11 @@ export function viewJob(jobId: string, events: Iterable<JobEvent>): JobView {
   return viewer.view()
 }
 
-const SUMMED = [
-  'inBytes',
-  'inRecords',
-  'outBytes',
-  'outRecords',
-  'shuffleReadBytes',
-  'shuffleWriteBytes',
-  'spilledBytes',
-  'spilledRecords',
-  'cacheHits',
-  'cpuMs',
-] as const
-
-/** Mutates and returns `sums`. */
-export function addToSums(sums: StageSums, more: StageSums): StageSums {
-  for (const name of SUMMED) sums[name] += more[name]
-  sums.peakBytes = Math.max(sums.peakBytes, more.peakBytes)
-  return sums
-}
-
 function keyOf(
   event: Pick<JobEventOf<'task-ended'>, 'stage' | 'partition' | 'attempt' | 'attemptTerm' | 'term'>,
 ): string {
   const { stage, partition, attempt, attemptTerm, term } = event
   return `${stage}.${partition}.${attemptTerm ?? term}.${attempt}`
-}
-
-export function noSums(): StageSums {
-  return {
-    inBytes: 0,
-    inRecords: 0,
-    outBytes: 0,
-    outRecords: 0,
-    shuffleReadBytes: 0,
-    shuffleWriteBytes: 0,
-    spilledBytes: 0,
-    spilledRecords: 0,
-    cacheHits: 0,
-    cpuMs: 0,
-    peakBytes: 0,
-  }
 }
 
 function emptyStage(id: number): StageView {
@@ -391,7 +366,8 @@ function emptyStage(id: number): StageView {
     done: 0,
     retried: 0,
     failed: 0,
-    sums: noSums(),
+    sums: sumsOf([]),
+    measured: 0,
     taskMsMedian: 0,
     taskMsMax: 0,
     startedMs: undefined,

@@ -1,6 +1,6 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { CallCounts } from '../plan/task.ts'
-import type { StageCalls } from './job-event.ts'
+import type { AttemptCalls, StageCalls } from './job-event.ts'
 
 const COUNTS = ['finished', 'failed', 'retried', 'waiting', 'running'] as const
 
@@ -31,10 +31,14 @@ export class StageCallCounter {
   }
 
   /** The calls of an attempt that has failed or was lost still count, because they were made. */
-  end(attempt: string, nowMs: number, counts = this.#latest.get(attempt)): void {
-    if (counts === undefined) return
+  end(attempt: string, nowMs: number, counts: CallCounts): void {
     this.report(attempt, { ...counts, waiting: 0, running: 0 }, nowMs)
     this.#latest.delete(attempt)
+  }
+
+  /** What a running attempt has last reported. */
+  latest(attempt: string): CallCounts | undefined {
+    return this.#latest.get(attempt)
   }
 
   /** With the rate of the last minute. */
@@ -60,6 +64,13 @@ export class StageCallCounter {
   get #ended(): number {
     return this.#sums.finished + this.#sums.failed
   }
+}
+
+/** The field of `task-ended`. */
+export function callsField(counts: CallCounts | undefined): { calls?: AttemptCalls } {
+  if (counts === undefined) return {}
+  const { finished, failed, retried } = counts
+  return { calls: { finished, failed, retried } }
 }
 
 function rateOf(calls: number, elapsedMs: number): number {

@@ -1,16 +1,15 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { Skew, StageTotals, TaskFigures } from './job-event.ts'
-import { addToSums, noSums } from './job-viewer.ts'
+import { sumsOf } from './stage-sums.ts'
 import { addSamples, type StageSamples } from '../plan/schema/stage-samples.ts'
 import { addProfiles, type StepProfile } from '../plan/schema/step-profile.ts'
 
 interface Finished {
   partition: number
+  figures: TaskFigures
   records: number
   bytes: number
   time: number
-  largestGroup: number
-  largestKey: string | undefined
 }
 
 const MEASURES = ['records', 'bytes', 'time'] as const
@@ -19,7 +18,6 @@ const MEASURES = ['records', 'bytes', 'time'] as const
 export class StageMetrics {
   /** The latest attempt of each partition. */
   readonly #finished = new Map<number, Finished>()
-  readonly #sums = noSums()
   /** Each partition counts once. */
   profile: StepProfile | undefined
   samples: StageSamples | undefined
@@ -32,19 +30,18 @@ export class StageMetrics {
     return this.#finished.has(partition)
   }
 
-  /** A recomputed partition counts twice in the sums. */
   add(partition: number, figures: TaskFigures, profile?: StepProfile, samples?: StageSamples): void {
     if (samples !== undefined) this.samples = addSamples(this.samples, samples)
     if (profile !== undefined && !this.has(partition)) this.profile = addProfiles(this.profile, profile)
-    const { inRecords: records, durationMs: time, largestGroup, largestKey } = figures
+    const { inRecords: records, durationMs: time } = figures
     const bytes = figures.inBytes + figures.shuffleReadBytes
-    this.#finished.set(partition, { partition, records, bytes, time, largestGroup, largestKey })
-    addToSums(this.#sums, figures)
+    this.#finished.set(partition, { partition, figures, records, bytes, time })
   }
 
   totals(): StageTotals {
     const times = Array.from(this.#finished.values(), ({ time }) => time).sort((a, b) => a - b)
-    return { ...this.#sums, taskMsMedian: medianOf(times), taskMsMax: times.at(-1) ?? 0 }
+    const sums = sumsOf(this.#finished.values().map(({ figures }) => figures))
+    return { ...sums, taskMsMedian: medianOf(times), taskMsMax: times.at(-1) ?? 0 }
   }
 
   /** Partitions far above the median, worst first, each with its most skewed measure. */
@@ -54,7 +51,8 @@ export class StageMetrics {
     const worst = new Map<number, Skew>()
     for (const of of MEASURES) {
       const median = medianOf(all.map(task => task[of]).sort((a, b) => a - b))
-      for (const { partition, largestGroup, largestKey, [of]: value } of all) {
+      for (const { partition, figures, [of]: value } of all) {
+        const { largestGroup, largestKey } = figures
         const times = value / Math.max(1, median)
         if (times < JOB_EVENTS.skewTimes || value < SKEW_MIN[of]) continue
         const known = worst.get(partition)

@@ -1,5 +1,5 @@
 import { jobEventSchema, type JobEvent } from '../../../src/rdd/events/job-event.ts'
-import { noSums } from '../../../src/rdd/events/job-viewer.ts'
+import { sumsOf } from '../../../src/rdd/events/stage-sums.ts'
 
 /** Builds the events of a fake job. Each is validated against the schema, and times are relative to `startMs`. */
 export class JobScript {
@@ -46,7 +46,7 @@ export class JobScript {
 
   runs(fromMs: number, toMs: number, peer: string, stage: number, partition: number, worker = 0): this {
     const figures = {
-      ...noSums(),
+      ...sumsOf([]),
       durationMs: toMs - fromMs,
       largestGroup: 0,
       startedMs: this.#startMs + fromMs,

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { JobEvent } from '../../../src/index.ts'
-import { noSums } from '../../../src/rdd/events/job-viewer.ts'
+import { sumsOf } from '../../../src/rdd/events/stage-sums.ts'
 import { insideOf, plannedStages, planStages, sketch } from '../../../src/rdd/index.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import { planLayout } from '../../../src/web/page/drawings/plan-layout.ts'
@@ -71,7 +71,7 @@ test('a replay reports missing events of the first leader, and counts the tasks 
 
 test('time without a leader counts toward the stage, and does not shift attempts that ended during it', () => {
   const attempt = { stage: 0, partition: 0, attempt: 0, attemptTerm: 1, peer: 'p2' }
-  const figures = { ...noSums(), durationMs: 1_000, largestGroup: 0, startedMs: 2_000, worker: 0 }
+  const figures = { ...sumsOf([]), durationMs: 1_000, largestGroup: 0, startedMs: 2_000, worker: 0 }
   const script = new JobScript([1])
     .leads(0, 'p1')
     .say(100, 'stage-started', { stage: 0, tasks: 1, again: false })

@@ -1,5 +1,5 @@
 import { sampledLines } from '../../../base/process/sampled-lines.ts'
-import { humanCalls } from '../../../base/units.ts'
+import { atLeast, humanCalls } from '../../../base/units.ts'
 import { outcomeOf } from '../drawings/timeline.ts'
 import { doneAt, type Attempt, type Replay, type Stage } from '../model/replay.ts'
 import { longestOf, workerTimeOf } from '../model/job-summary.ts'
@@ -68,7 +68,7 @@ export function longestTasks({ attempts }: Replay): Child {
       ({ ended }) => bytes(ended?.figures && ended.figures.inBytes + ended.figures.shuffleReadBytes),
       'num',
     ],
-    ['Rows', ({ ended }) => (ended?.figures === undefined ? '–' : whole(ended.figures.inRecords)), 'num'],
+    ['Rows', ({ ended }) => (ended?.figures?.inRecords ? whole(ended.figures.inRecords) : '–'), 'num'],
   ]
   return el(
     'details',
@@ -80,7 +80,10 @@ export function longestTasks({ attempts }: Replay): Child {
 /** The same sums as `shoal job` prints. A task whose output was lost is not done. */
 export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child {
   const stages = replay.stages.map(stage => ({ ...stage, done: doneAt(replay, stage, replay.durationMs) }))
-  const some = (count: number): string => bytes(count === 0 ? undefined : count)
+  // The sums lack the tasks whose events are lost.
+  const lacksTasks = ({ id, measured }: Stage): boolean => measured < (replay.stages[id]?.done ?? 0)
+  const size = (stage: Stage, count: number): string =>
+    count === 0 ? '–' : `${lacksTasks(stage) ? 'at least ' : ''}${bytes(count)}`
   const columns: Column<Stage>[] = [
     ['Stage', ({ id }) => nameOf(id)],
     [
@@ -89,9 +92,13 @@ export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child
         state === 'skipped' ? state : [whole(done), el('small', `/${whole(tasks)}`)],
       'num',
     ],
-    ['Read', ({ sums }) => some(sums.inBytes + sums.shuffleReadBytes), 'num'],
-    ['Rows', ({ sums }) => whole(sums.inRecords), 'num wide'],
-    ['Shuffled', ({ sums }) => some(sums.shuffleWriteBytes), 'num wide'],
+    ['Read', stage => size(stage, stage.sums.inBytes + stage.sums.shuffleReadBytes), 'num'],
+    [
+      'Rows',
+      stage => (stage.sums.inRecords === 0 ? '–' : atLeast(stage.sums.inRecords, lacksTasks(stage))),
+      'num wide',
+    ],
+    ['Shuffled', stage => size(stage, stage.sums.shuffleWriteBytes), 'num wide'],
     ['Median task', ({ taskMsMedian }) => took(taskMsMedian || undefined), 'num wide'],
     ['Longest', ({ taskMsMax }) => took(taskMsMax || undefined), 'num'],
   ]

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { bodyOf, ShoalError } from '../../../../src/base/index.ts'
 import { followJobEvents, jobHistory } from '../../../../src/node/jobs/events/event-reader.ts'
 import { listJobs } from '../../../../src/node/messages/log-messages.ts'
+import { sumsOf } from '../../../../src/rdd/events/stage-sums.ts'
 import { planOf, viewJob } from '../../../../src/rdd/watch.ts'
 
 const jobId = 's/1'
@@ -65,7 +66,9 @@ test('the plan of a query shows no result size when events are missing', async (
   }
   const start = { ...started, query, stages: [{ id: 0, tasks: 1 }] }
   const stepOf = (...all) => planOf(viewJob(jobId, all)).steps[0]
-  expect(stepOf(start, { ...events[1], seq: 1 })).toHaveProperty('rows')
+  const figures = { ...sumsOf([]), outRecords: 7, durationMs: 1 }
+  const task = { ...started, type: 'task-ended', seq: 1, stage: 0, partition: 0, outcome: 'done', figures }
+  expect(stepOf(start, task, { ...events[1], seq: 2 })).toHaveProperty('rows', 7)
   expect(stepOf(start, events[1])).not.toHaveProperty('rows')
   const resumed = { ...start, term: 2, resumed: true }
   expect(stepOf(start, resumed, { ...events[1], term: 2, seq: 1 })).not.toHaveProperty('rows')
