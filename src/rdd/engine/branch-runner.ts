@@ -232,7 +232,9 @@ export class BranchRunner {
           nothing(),
           this.#task,
         )
-        return { kind: 'stream', blocks, memory: this.#task.reservation(operatorName(node)), canSpill: true }
+        const memory = this.#task.reservation(operatorName(node))
+        // A fragment counts its own rows, because its elements may be pieces of files.
+        return { kind: 'stream', blocks, memory, canSpill: true, made: true }
       }
       case 'shuffle':
         return this.#shuffled(node, branch, fillsTable)
@@ -313,7 +315,8 @@ export class BranchRunner {
     const combine = reduceSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
     const decoder = combine !== null || fillsTable ? coalescingDecoder : pairDecoder
     const source: BlockSource = { kind: 'chunks', chunks, decoder, memory }
-    if (combine === null) return source
+    // The elements of SQL's exchanges are pieces of files, and their sizes.
+    if (combine === null) return node.label === 'exchange' ? { ...source, made: true } : source
     const aggregator = this.#functions.once(`aggregator ${id}`, () => {
       return aggregatorOf(node.combine, ref => this.#functions.resolve(ref))
     })

@@ -52,7 +52,7 @@ export interface FragmentHost {
   warn(topic: string, text: string): void
   /** Records stored bytes that are read in place. */
   countRead(bytes: number): void
-  /** Records the number of rows in the task's output files. */
+  /** Records the number of rows in the task's output files, or that its deletion vectors newly mark. */
   countSaved?(rows: number): void
   /** The task gives up its output file at this size. */
   fileBytesMax?: number | undefined

@@ -33,6 +33,7 @@ export function fragmentSource(
   const held = task.reservation(operator)
   let grantedBytes = 0
   let isEconomizing = false
+  let producedRows = 0
   const passed = (bytes: number): void => {
     if (isEconomizing) droppedBuffers(bytes)
   }
@@ -89,7 +90,10 @@ export function fragmentSource(
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),
-    countSaved: rows => void (metrics.recordsWritten = rows),
+    countSaved(rows) {
+      metrics.recordsWritten = rows
+      producedRows = rows
+    },
     addProfile: profile => void (metrics.profile = addProfiles(metrics.profile, profile)),
   }
   return async function* (_none, _partition, signal) {
@@ -104,19 +108,25 @@ export function fragmentSource(
         { ...rest, site, fn: driver.functionOf(fn, `${node.fingerprint} ${name}`) },
       ]),
     )
+    // What the parents add to the task's count is replaced, because their elements are pieces of files.
+    const readBefore = metrics.recordsRead
+    const countRows = (): void => void (metrics.recordsRead = readBefore + producedRows)
     if (functions.values().some(udf => udf.isTimed)) {
       // A trial skips most of the calls that a profile counts.
       host.addProfile = profile => void (metrics.profile = { ...profile, udfs: [] })
       yield [
         await areCostly(functions, signal, (timed, stop) => runFragment(node.fragment, host, stop, timed)),
       ]
-      return
+      return countRows()
     }
     for await (const elements of runFragment(node.fragment, host, signal, functions)) {
+      if (node.fragment.output.kind === 'rows') producedRows += elements.length
+      countRows()
       yield elements
       // Files are emitted one piece at a time.
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
     }
+    countRows()
   }
 }
 

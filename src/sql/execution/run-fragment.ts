@@ -118,6 +118,7 @@ async function* outputOf(
         host.partition,
         buffers,
       )
+      host.countSaved?.(written.rows)
       const bucketRows = output.countsBuckets && (await bucketRowsOf(written))
       for (const pair of exchangePairs(written, output.sizesBucket, bucketRows)) yield [pair]
     }

@@ -30,13 +30,16 @@ export async function* savedVectors(
   const local = database.newPath()
   writeFileSync(local, Uint8Array.of(VECTOR_FILE_VERSION), { flag: 'wx' })
   let offset = 1
+  let markedRows = 0
   for await (const [index, words] of wordsByFile(database, sql)) {
     const file = files[index]!
     const { stored, sizeBytes, cardinality } = encodeVector(await maskOf(file, words, host))
     appendFileSync(local, stored)
     written.vectors.push({ path: file.path, offset, sizeBytes, cardinality })
     offset += stored.length
+    markedRows += cardinality - (file.deletionVector?.cardinality ?? 0)
   }
+  host.countSaved?.(markedRows)
   if (written.vectors.length === 0) return
   yield [
     { name: vectorFileName(written.id), values: [], statistics: { rows: 0, json: JSON.stringify(written) } },

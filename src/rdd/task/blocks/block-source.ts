@@ -19,7 +19,7 @@ import { SpilledChunks } from '../task-spill.ts'
 
 /** The input of a loop: blocks that are ready, or chunks of bytes that the task may have to await. */
 export type BlockSource =
-  /** `made`: the elements derive from input that the task has already counted as read. */
+  /** `made`: the elements are not to be counted as rows read, mostly because their input was. */
   | { kind: 'blocks'; blocks: Iterable<Block>; made?: true }
   /** Several sources. Each is opened when the one before has ended, or else `isAhead`, for a synchronous reader. */
   | { kind: 'parts'; parts: readonly ((isAhead: boolean) => Promise<BlockSource>)[]; made?: true }
@@ -38,6 +38,7 @@ export type BlockSource =
       decoder: ChunkDecoder
       /** Charged if all chunks must be buffered. */
       memory: MemoryReservation
+      made?: true
     }
 
 /** The elements of one partition, for an asynchronous or a synchronous reader. Only one method is called. */

@@ -108,8 +108,8 @@ function tipAt(pointX: number, pointY: number, { rows, rowHeight, right, span, x
     `on ${peer}, ${figures === undefined ? 'about ' : ''}${took(fromMs)} to ${took(toMs)}`,
     outcomeOf(attempt),
     figures !== undefined && `ran ${took(figures.durationMs)}, CPU ${took(figures.cpuMs)}`,
-    figures !== undefined &&
-      `read ${bytes(figures.inBytes + figures.shuffleReadBytes)}, ${plural(figures.inRecords, 'row')}`,
+    figures !== undefined && `read ${bytes(figures.inBytes + figures.shuffleReadBytes)}`,
+    figures !== undefined && figures.inRecords > 0 && plural(figures.inRecords, 'row'),
     source !== undefined && `its input came from ${source}`,
     ended?.message !== undefined && shorten(ended.message, 120),
   ]
