@@ -41,6 +41,9 @@ export const UNREPLICATED_ROWS: Gate = { since: 8 }
 /** A peer of 0.8.0 applies no batch of changes, so clients send each change alone until then. */
 const BATCHED_CHANGES: Gate = { since: 8, entry: 'dht.batch' }
 
+/** A peer of 0.8.0 ignores `replacesDone`, so a job that has failed in its program after its last task stays done until then. */
+export const LATE_FAILURES: Gate = { since: 8 }
+
 /**
  * All gates of mesh versions. A test fails for one that every supported peer has passed: delete it with its checks.
  * Constants that decide how old log entries replay are no gates, and stay beside their state machines for good.
@@ -54,4 +57,5 @@ export const GATES: readonly Gate[] = [
   QUERIES_WITHOUT_JOBS,
   UNREPLICATED_ROWS,
   BATCHED_CHANGES,
+  LATE_FAILURES,
 ]

@@ -1,6 +1,7 @@
 import { hasCode } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
 import { setBounded } from '../../base/maps.ts'
+import type { ConsumedRun } from '../lineage/requester.ts'
 import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
@@ -28,6 +29,8 @@ interface Source {
   node: FileSourceNode
   ledger: DropLedger
 }
+
+const EXCEEDED = 'a source has more malformed records than maxErrors'
 
 /** What the jobs of one action have in common. */
 interface Action {
@@ -99,22 +102,24 @@ export class DropTracker {
     }
   }
 
-  /** Ends early, and cancels the job, when a source exceeds its limit. */
+  /** Ends early, and fails the job, when a source exceeds its limit. */
   async *#withinLimits(
     plan: Plan,
     sources: readonly Source[],
-    options: RunOptions,
+    options: ConsumedRun,
   ): AsyncGenerator<PartialResult, void> {
     const stop = new AbortController()
     const signal = AbortSignal.any([stop.signal, ...(options.signal ? [options.signal] : [])])
     using _maps = this.#variables.watchMapUpdates(updates => {
       record(sources, reportsIn(updates))
-      if (sources.some(isExceeded))
-        stop.abort(new Error('a source has more malformed records than maxErrors'))
+      if (sources.some(isExceeded)) stop.abort(new Error(EXCEEDED))
     })
+    const failure: ConsumedRun['failure'] = () =>
+      sources.some(isExceeded) ? { code: 'BAD_CONTENT', message: EXCEEDED, details: {} } : options.failure?.()
+    const run: ConsumedRun = { ...options, signal, failure }
     try {
       if (plan.only?.length === 0) return
-      for await (const partial of this.#runner.run(plan, { ...options, signal })) {
+      for await (const partial of this.#runner.run(plan, run)) {
         record(sources, reportsIn(partial.updates))
         if (sources.some(isExceeded)) return
         yield partial

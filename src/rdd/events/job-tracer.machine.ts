@@ -86,6 +86,8 @@ interface TracedJob {
   doneMs: number | undefined
   /** The requester closed the job, possibly before all tasks ran. */
   isClosed: boolean
+  /** Why it has failed after it was done. */
+  lateError?: { code: string; message: string }
   isForgotten: boolean
   ended: boolean
   started: number
@@ -229,7 +231,12 @@ export class JobTracer {
   }
 
   /** The end of a job that was over before this leader got its plan. */
-  endedBeforeSubmission(jobId: string, status: 'done' | 'cancelled', epochMs: number): JobEvent {
+  endedBeforeSubmission(
+    jobId: string,
+    status: JobEventOf<'job-ended'>['status'],
+    epochMs: number,
+    reason?: string,
+  ): JobEvent {
     const stamp = {
       v: JOB_EVENT_VERSION,
       jobId,
@@ -237,7 +244,11 @@ export class JobTracer {
       seq: 0,
       timeMs: Math.round(epochMs),
     } as const
-    return { ...stamp, type: 'job-ended', status, durationMs: 0, started: 0, retried: 0 }
+    const code = status === 'cancelled' ? 'JOB_CANCELLED' : 'FAILED'
+    const cause = reason !== undefined && {
+      error: { code, message: truncate(reason, JOB_EVENTS.messageMax) },
+    }
+    return { ...stamp, type: 'job-ended', status, durationMs: 0, started: 0, retried: 0, ...cause }
   }
 
   /** Whether the job is done but still waits for its last task reports. */
@@ -271,6 +282,9 @@ export class JobTracer {
         break
       case 'executor-gone':
         this.#onExecutorGone(event.peer)
+        break
+      case 'job-aborted':
+        this.#onAborted(event.jobId, event.error)
         break
       case 'executor-joined': {
         const { peer, workers } = event
@@ -525,9 +539,17 @@ export class JobTracer {
         if (stage.state === 'waiting') this.#endStage(job, stage, 'skipped')
         else if (stage.state === 'running') this.#endStage(job, stage, isShort ? 'enough' : 'done')
       }
-      this.#end(job, 'done')
+      this.#end(job, job.lateError === undefined ? 'done' : 'failed', job.lateError)
       if (job.isForgotten) this.#jobs.delete(job.jobId)
     }
+  }
+
+  /** The scheduler reports no failure of a job that is done, but its requester may have failed to take the results. */
+  #onAborted(jobId: string, { code, message }: WireError): void {
+    const job = this.#jobs.get(jobId)
+    if (job?.doneMs === undefined || code === 'JOB_CANCELLED') return
+    job.lateError = { code, message: truncate(message, JOB_EVENTS.messageMax) }
+    if (job.ended) this.#end(job, 'failed', job.lateError)
   }
 
   #onFailed(jobId: string, { code, message }: WireError): void {

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { atCaller } from '../call-site.ts'
 import { decodeRows, wholeBatches } from '../../rows/index.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
@@ -12,6 +12,12 @@ export interface PartialRows {
   rows: unknown[]
   /** The task's accumulator updates, unless its result comes in pieces. */
   updates?: Uint8Array | undefined
+}
+
+/** What `partials` adds to the options of a job. */
+export interface ConsumedRun extends RunOptions {
+  /** The error for which the program has stopped reading the results, unless it has cancelled or has enough. */
+  failure?: () => WireError | undefined
 }
 
 /** Partitions of the plan's last node that its action computes. */
@@ -34,8 +40,10 @@ export async function* partials(
   if (expected.size === 0) return
   let previous = -1
   let hasFailed = false
+  let failure: WireError | undefined
+  const run: ConsumedRun = { ...options, failure: () => failure }
   try {
-    for await (const { partition, bytes, spooled, updates } of runner.run(plan, options)) {
+    for await (const { partition, bytes, spooled, updates } of runner.run(plan, run)) {
       if (!expected.delete(partition))
         throw broken(`partition ${partition} was handed over twice or never asked for`)
       if (options.ordered && partition < previous)
@@ -51,6 +59,9 @@ export async function* partials(
     }
   } catch (error) {
     hasFailed = true
+    const isCancelled =
+      options.signal?.aborted === true || hasCode(error, 'CANCELLED') || hasCode(error, 'JOB_CANCELLED')
+    if (!isCancelled) failure = failureOf(error)
     throw atCaller(error)
   } finally {
     settleSnapshots(plan, hasFailed)
@@ -63,7 +74,7 @@ export async function* partials(
  * the partitions in flight, with a few rows each.
  */
 export async function foldInOrder(
-  results: AsyncIterable<PartialRows>,
+  results: AsyncGenerator<PartialRows, void, undefined>,
   expected: readonly number[],
   fold: (rows: unknown[]) => void,
 ): Promise<void> {
@@ -75,10 +86,22 @@ export async function foldInOrder(
       const ready = early.get(due)
       if (ready === undefined) break
       early.delete(due)
-      fold(ready)
+      try {
+        fold(ready)
+      } catch (error) {
+        // Merely leaving the loop would cancel the job.
+        await results.throw(error)
+      }
       next++
     }
   }
+}
+
+/** What the user's code throws in the program has the same code as in a task. */
+function failureOf(error: unknown): WireError {
+  if (error instanceof ShoalError) return toWire(error)
+  const message = `the program failed to merge the results: ${toWire(error).message}`
+  return { code: 'TASK_FAILED', message, details: {} }
 }
 
 function broken(reason: string): ShoalError<'INTERNAL'> {

@@ -38,6 +38,8 @@ const jobEnd = z.object({
   /** The run that finished or failed. A cancellation applies to any run. @default 0 */
   run: count.exactOptional(),
   hasMixedParts: z.literal(true).exactOptional(),
+  /** This failure of an attached job also applies if the job is done. Since mesh version 8. */
+  replacesDone: z.literal(true).exactOptional(),
 })
 
 /** Releases the result of a detached job. Has no effect unless it was `taken` or has expired. */

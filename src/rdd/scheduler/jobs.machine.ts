@@ -195,10 +195,11 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
           this.#endStatement(command)
           break
         }
-        const { type: _, jobId: _jobId, run = 0, agoMs = 0, ...fields } = command
+        const { type: _, jobId: _jobId, run = 0, agoMs = 0, replacesDone, ...fields } = command
         const isCancellation = command.status === 'cancelled'
         if (isCancellation && isResumable(job)) this.#release(job)
-        if (job.status !== 'running' || (!isCancellation && run !== (job.run ?? 0))) break
+        const isOpen = job.status === 'running' || (job.status === 'done' && replacesDone && !job.detached)
+        if (!isOpen || (!isCancellation && run !== (job.run ?? 0))) break
         Object.assign(job, fields, { endedMs: Math.max(job.startedMs, context.timeMs - agoMs) })
         const retentionMs = retentionMsOf(job)
         if (retentionMs !== undefined) job.keptUntilMs = context.timeMs + retentionMs

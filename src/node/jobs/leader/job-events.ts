@@ -26,6 +26,11 @@ export interface JobEventsPorts {
   events: { append(events: readonly JobEvent[]): void; useOwnFile?(jobId: string): void; releaseJobs(): void }
 }
 
+export interface OrphanEnd {
+  status: 'done' | 'failed' | 'cancelled'
+  reason?: string
+}
+
 interface JobEventsParts extends JobEventsPorts {
   jobs: ActiveJobs
   scheduler: Pick<Scheduler, 'inherited' | 'jobs'>
@@ -114,8 +119,8 @@ export class JobEvents {
   }
 
   /** Posts the end of a job of an earlier term whose plan never reached this leader. */
-  orphanEnded(jobId: string, status: 'done' | 'cancelled'): void {
-    this.#post([this.#tracer.endedBeforeSubmission(jobId, status, Date.now())])
+  orphanEnded(jobId: string, { status, reason }: OrphanEnd): void {
+    this.#post([this.#tracer.endedBeforeSubmission(jobId, status, Date.now(), reason)])
   }
 
   /** The unsent events of a closed job. Waits for the reports of its last tasks, which may follow their results. */

@@ -22,6 +22,7 @@ import {
   listCached,
   NAME_MAX,
   partitionsCached,
+  REASON_MAX,
   renewLease,
   resultLost,
   resultTaken,
@@ -108,7 +109,9 @@ export class JobService {
       }
     })
     transport.handle(cancelJob, async ({ head }) => {
-      await this.#required().cancel(head.jobId, head.reason, head.hasFailed)
+      const { jobId, reason, hasFailed, code } = head
+      if (code === undefined) await this.#required().cancel(jobId, reason, hasFailed)
+      else this.#required().fail(jobId, { code, message: reason.slice(0, REASON_MAX), details: {} })
       return {}
     })
     transport.handle(detachJob, async ({ head: { requester, packages = [], bundle, ...head } }) => {

@@ -34,6 +34,7 @@ import {
   type SharedAtRequester,
   type TaskOutput,
 } from '../../../rdd/client.ts'
+import type { ConsumedRun } from '../../../rdd/lineage/requester.ts'
 import { retryRefused } from './retry-refused.ts'
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
@@ -183,7 +184,7 @@ export class JobClient implements JobRunner {
     return retryRefused(plan, options, (...job) => this.#runJob(...job))
   }
 
-  async *#runJob(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
+  async *#runJob(plan: Plan, options: ConsumedRun): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
@@ -246,7 +247,8 @@ export class JobClient implements JobRunner {
       this.#jobs.delete(job.jobId)
       this.#output.end(job.jobId)
       if (this.#jobs.size === 0) this.#lease.unref()
-      this.#closer.add(job, complete)
+      if (complete) this.#closer.add(job)
+      else this.#closer.stop(job.jobId, options.failure)
       const settled: JobEvent = { ...stamp(job), type: 'settled' }
       if (failure !== undefined && !isLineageNeeded(failure)) settled.error = pickError(failure)
       if (job.progress !== undefined) settled.progress = job.progress

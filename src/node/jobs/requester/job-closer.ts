@@ -1,4 +1,5 @@
-import { toWire, type Logger } from '../../../base/index.ts'
+import { setImmediate } from 'node:timers/promises'
+import { toWire, type Logger, type WireError } from '../../../base/index.ts'
 import { cancelJob, closeJob, JOBS, REASON_MAX } from '../../../rdd/client.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
@@ -29,19 +30,25 @@ export class JobCloser {
     this.#onEvents = onEvents
   }
 
-  /** @param isComplete true when the requester has all results; false when it stopped the job */
-  add({ jobId, isSmall }: ClosedJob, isComplete: boolean): void {
-    if (!isComplete) {
-      const cancelled = { jobId, reason: 'its requester stopped it' }
-      this.#track(jobId, this.#access.callLeader(cancelJob, cancelled))
-      return
-    }
+  /** Reports a job of which the requester has all results. */
+  add({ jobId, isSmall }: ClosedJob): void {
     if (!isSmall || this.#deferred.length === JOBS.overMax) {
       this.sendClose(jobId)
       return
     }
     this.#deferred.push(jobId)
     this.#lingerTimer ??= setTimeout(() => this.#sendDeferred(), JOB_CLIENT.closeLingerMs)
+  }
+
+  /** Reports a job whose results are no longer read. @param failure Asked once an error has had time to unwind the readers. */
+  stop(jobId: string, failure: (() => WireError | undefined) | undefined): void {
+    const report = async (): Promise<void> => {
+      await setImmediate()
+      const { code, message = 'its requester stopped it' } = failure?.() ?? {}
+      const cause = code !== undefined && { hasFailed: true, code }
+      await this.#access.callLeader(cancelJob, { jobId, reason: message.slice(0, REASON_MAX), ...cause })
+    }
+    this.#track(jobId, report())
   }
 
   /** Reports a query that stopped before its last job, or a query or statement whose write failed after it. */

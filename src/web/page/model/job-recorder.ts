@@ -61,7 +61,7 @@ export class JobRecorder {
   replay({ nameOf, workersOf, listed, nowMs }: ReplayContext): Replay | undefined {
     const first = this.#lifecycle.find(event => event.type === 'job-started')
     if (first === undefined) return undefined
-    const view = this.#viewer.view()
+    const view = withListedEnd(this.#viewer.view(), listed)
     const status = (view.endedMs === undefined ? listed?.status : view.status) ?? 'running'
     const startedMs = first.resumed
       ? Math.min(first.former?.heardMs ?? first.timeMs, listed?.startedMs ?? Infinity)
@@ -105,6 +105,14 @@ export class JobRecorder {
       ...outputOf(this.#printed, view, mapping),
     }
   }
+}
+
+/** A page stops following a job at its first end, which a failure may replace. Ends that 0.8.0 stored may lack their cause. */
+function withListedEnd(view: JobView, listed: ListedJob | undefined): JobView {
+  if (listed?.reason === undefined || view.endedMs === undefined || view.error !== undefined) return view
+  const { status, reason, code = status === 'failed' ? 'FAILED' : 'JOB_CANCELLED' } = listed
+  if (view.status === 'done' && status !== 'failed') return view
+  return { ...view, status, error: { code, message: reason } }
 }
 
 function outputOf(

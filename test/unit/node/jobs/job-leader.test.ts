@@ -146,12 +146,26 @@ test('the end of a job never reaches the log before its start, however slow the 
 
 test('a job of an earlier leader is marked as cancelled if its requester never returns', async () => {
   running = ['s/1']
+  leader.stop()
+  leader = leaderOf(network.join('next'), [])
   leader.start()
   await pass(SCHEDULER.leaseMs)
   expect(recorded).toEqual([])
   await pass(2 * JOB_LEADER.tickMs)
   const end = { type: 'job-end', jobId: 's/1', status: 'cancelled', reason: 'its requester is gone' }
   await vi.waitFor(() => expect(recorded).toContainEqual(expect.objectContaining(end)), WAIT)
+  expect(told).toMatchObject([{ type: 'job-ended', error: { message: 'its requester is gone' } }])
+})
+
+test.each([7, 8])('a job that is done fails in the log only from mesh version 8 on (%i)', async version => {
+  meshVersion = version
+  leader.start()
+  submit([0])
+  leader.fail('s/1', { code: 'TASK_FAILED', message: 'no sum', details: {} })
+  await leader.recorder.flush()
+  const late = version === 8 ? [{ status: 'failed', reason: 'no sum', replacesDone: true }] : []
+  expect(recorded).toMatchObject([{ type: 'job-start' }, { status: 'done' }, ...late])
+  expect(told.at(-1)).toMatchObject({ type: 'job-ended', status: 'failed', error: { message: 'no sum' } })
 })
 
 test('a job of an earlier leader is not cancelled if its requester returns in time', async () => {
