@@ -3,10 +3,12 @@ import { message } from '../../base/transport.ts'
 import { JOB_EVENTS, JOBS } from '../config.ts'
 import { jobQuery, queryPlan } from '../plan/query-trace.ts'
 import { count, NAME_MAX } from '../plan/schema/fields.ts'
-import { jobSubject } from '../plan/schema/job-subject.ts'
+import { changedRows, jobSubject } from '../plan/schema/job-subject.ts'
 import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
 import { requester, wireError } from '../plan/schema/task-schema.ts'
 import { nothing, resultOffer } from './message-fields.ts'
+
+export type { ChangedRows } from '../plan/schema/job-subject.ts'
 
 /** Messages between a requester (a program that calls actions) and the leader, relayed by the program's peer. */
 
@@ -66,7 +68,12 @@ export const resultLost = message({
 export const closeJob = message({
   name: 'rdd.job.close',
   from: 'everyone',
-  request: z.object({ jobId: z.string() }),
+  request: z.object({
+    /** The id of a job, or of a statement that has succeeded. */
+    jobId: z.string(),
+    /** What that statement has changed. */
+    rowCounts: changedRows.exactOptional(),
+  }),
   /** The remaining events, if the job was skewed or the requester has received earlier ones. */
   reply: z.object({ events: z.array(z.unknown()).max(JOB_EVENTS.pushedMax).exactOptional() }),
 })

@@ -1,5 +1,5 @@
 import { cut, shownSql } from './query-trace.ts'
-import type { JobStatement } from './schema/job-subject.ts'
+import type { ChangedRows, JobStatement } from './schema/job-subject.ts'
 
 /** What a statement is doing. The web UI shows these words. */
 export type StatementStep =
@@ -28,6 +28,8 @@ export class StatementTrace {
   /** Set by the runner, with the first job that awaits it. */
   onSuccess: (() => void) | undefined
   step: StatementStep = 'write'
+  /** What it has committed, if it is a row change. */
+  rowCounts: ChangedRows | undefined
   /** A save has none, and takes the name of its write. */
   readonly text: string | undefined
   readonly #startedMs = performance.now()

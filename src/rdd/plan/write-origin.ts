@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { toWire } from '../../base/errors.ts'
 import type { JobRunner } from './job-runner.ts'
 import type { QueryTrace } from './query-trace.ts'
+import type { ChangedRows } from './schema/job-subject.ts'
 import { StatementTrace, type StatementStep } from './statement-trace.ts'
 
 /** Connects a save or statement with the jobs that it starts. `runWrite` clears it at the end. */
@@ -47,6 +48,12 @@ export function switchStatement(text: string | undefined): void {
   if (origin === undefined || origin.isOneStatement) return
   origin.statement?.onSuccess?.()
   origin.statement = text === undefined ? undefined : new StatementTrace(text)
+}
+
+/** Gives the job history the rows that the running statement has committed. */
+export function noteChangedRows(counts: ChangedRows): void {
+  const statement = writeOrigin.getStore()?.statement
+  if (statement !== undefined) statement.rowCounts = counts
 }
 
 /** Until this is disposed of, the jobs of the running statement belong to this step. */

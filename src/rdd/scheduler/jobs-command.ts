@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
 import { jobQuery } from '../plan/query-trace.ts'
 import { detachedTerms } from '../plan/schema/detached-schema.ts'
-import { jobSubject } from '../plan/schema/job-subject.ts'
+import { changedRows, jobSubject } from '../plan/schema/job-subject.ts'
 import { count, NAME_MAX, REASON_MAX } from '../plan/schema/fields.ts'
 
 /** The log entries that change the job table (`jobs.machine.ts`). */
@@ -38,6 +38,8 @@ const jobEnd = z.object({
   /** The run that finished or failed. A cancellation applies to any run. @default 0 */
   run: count.exactOptional(),
   hasMixedParts: z.literal(true).exactOptional(),
+  /** What a statement has changed. It is only for display, so a peer of 0.8.0 may drop it. */
+  rowCounts: changedRows.exactOptional(),
   /** This failure of an attached job also applies if the job is done. Since mesh version 8. */
   replacesDone: z.literal(true).exactOptional(),
 })

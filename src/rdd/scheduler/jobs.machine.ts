@@ -230,11 +230,14 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   }
 
   /** Records the failure or success on the statement's latest job. */
-  #endStatement({ jobId, status, reason = '' }: JobChange & { type: 'job-end' }): void {
+  #endStatement({ jobId, status, reason = '', rowCounts }: JobChange & { type: 'job-end' }): void {
     if (status === 'cancelled') return
     const last = this.list().findLast(({ statement }) => statement?.id === jobId)
     if (last?.statement === undefined) return
-    const end = status === 'done' ? ({ hasSucceeded: true } as const) : { failure: reason }
+    const end =
+      status === 'done'
+        ? ({ hasSucceeded: true, ...(rowCounts && { rowCounts }) } as const)
+        : { failure: reason }
     last.statement = { ...end, ...last.statement }
   }
 

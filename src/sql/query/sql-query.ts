@@ -93,6 +93,8 @@ export class SqlQuery implements ComputedSource {
   #result: ComputedResult | undefined
   #isDeterministic: boolean | undefined
   #isStored = false
+  /** It is one of several queries of a statement, and may read what only that has bound. */
+  readonly #isPinned: boolean
   /** A result with types that cannot be shuffled is stored as JavaScript rows instead. */
   #storedRows: Lineage | undefined
 
@@ -157,6 +159,7 @@ export class SqlQuery implements ComputedSource {
       clocks: pins?.clocks,
       days: pins?.days,
     }
+    this.#isPinned = pins !== undefined
     this.text = text
     this.options = options
   }
@@ -187,7 +190,9 @@ export class SqlQuery implements ComputedSource {
   get isStandalone(): boolean {
     const { parameters, settings, isZoned, tables } = this.#spec
     const hasOptions = parameters.size > 0 || settings.functions !== undefined || isZoned
-    return this.#columns !== undefined && !hasOptions && !tables.needsProgram && !this.isStored
+    return (
+      this.#columns !== undefined && !hasOptions && !tables.needsProgram && !this.#isPinned && !this.isStored
+    )
   }
 
   get timeZone(): string {

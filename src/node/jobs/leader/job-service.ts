@@ -136,7 +136,7 @@ export class JobService {
       return {}
     })
     transport.handle(closeJob, async ({ head }) => {
-      const events = await this.#required().close(head.jobId)
+      const events = await this.#required().close(head.jobId, head.rowCounts)
       return events.length === 0 ? {} : { events }
     })
     transport.handle(recordJobs, async () => {

@@ -8,6 +8,7 @@ import {
   withDeadline,
   type AbortOptions,
   type Logger,
+  type WireError,
 } from '../../../base/index.ts'
 import { withPlugAndPlayAdvice } from '../../../base/process/plug-and-play.ts'
 import {
@@ -34,7 +35,6 @@ import {
   type SharedAtRequester,
   type TaskOutput,
 } from '../../../rdd/client.ts'
-import type { ConsumedRun } from '../../../rdd/lineage/requester.ts'
 import { retryRefused } from './retry-refused.ts'
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
@@ -184,7 +184,10 @@ export class JobClient implements JobRunner {
     return retryRefused(plan, options, (...job) => this.#runJob(...job))
   }
 
-  async *#runJob(plan: Plan, options: ConsumedRun): AsyncGenerator<PartialResult> {
+  async *#runJob(
+    plan: Plan,
+    options: RunOptions & { failure?: () => WireError | undefined },
+  ): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
@@ -280,7 +283,7 @@ export class JobClient implements JobRunner {
     if (statement === undefined) return subject
     const id = (statement.id ??= `${this.session}/s${++this.#statements}`)
     const report = statement.report(id, statementStep)
-    if (report.awaitsSuccess) statement.onSuccess = () => this.#closer.sendClose(id)
+    if (report.awaitsSuccess) statement.onSuccess = () => this.#closer.sendClose(id, statement.rowCounts)
     return { ...subject, statement: report }
   }
 

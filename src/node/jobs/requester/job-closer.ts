@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { toWire, type Logger, type WireError } from '../../../base/index.ts'
-import { cancelJob, closeJob, JOBS, REASON_MAX } from '../../../rdd/client.ts'
+import { cancelJob, closeJob, JOBS, REASON_MAX, type ChangedRows } from '../../../rdd/client.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 
@@ -64,8 +64,9 @@ export class JobCloser {
     return this.#deferred.splice(0)
   }
 
-  sendClose(jobId: string): void {
-    const request = this.#access.callLeader(closeJob, { jobId })
+  /** @param rowCounts What a statement has changed. */
+  sendClose(jobId: string, rowCounts?: ChangedRows): void {
+    const request = this.#access.callLeader(closeJob, { jobId, ...(rowCounts && { rowCounts }) })
     this.#track(
       jobId,
       request.then(({ events }) => this.#onEvents(events)),

@@ -13,6 +13,16 @@ const jobBatch = documented({
 })
 export type JobBatch = z.infer<typeof jobBatch>
 
+export const changedRows = documented({
+  /** The rows that it has updated. */
+  updated: count,
+  /** The rows that it has deleted. */
+  deleted: count,
+  /** The rows that it has inserted. */
+  inserted: count,
+})
+export type ChangedRows = z.infer<typeof changedRows>
+
 const jobStatement = documented({
   /** The same for all jobs of the statement. */
   id: z.string().max(NAME_MAX),
@@ -28,6 +38,8 @@ const jobStatement = documented({
   awaitsSuccess: z.literal(true).exactOptional(),
   /** Set on its last job, by that report. */
   hasSucceeded: z.literal(true).exactOptional(),
+  /** Set with `hasSucceeded` for an UPDATE, DELETE or MERGE, unless the leader was older than 0.9.0. */
+  rowCounts: changedRows.exactOptional(),
 })
 export type JobStatement = z.infer<typeof jobStatement>
 

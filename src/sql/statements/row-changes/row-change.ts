@@ -1,4 +1,4 @@
-import { beginStep } from '../../../rdd/plan/write-origin.ts'
+import { beginStep, noteChangedRows } from '../../../rdd/plan/write-origin.ts'
 import { fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { mergedSchema, schemaOf, type TableSchema } from '../../delta/write/table-layout.ts'
@@ -138,6 +138,7 @@ export class RowChangeStatement implements ParsedStatement {
             removes,
             dependsOn: changed => readsAll || run.selectsAny(change, { ...changed, fields }),
           }))!
+    noteChangedRows(counts)
     for (const warning of warnings) session.warn(warning)
     const message = `${summaryOf(this.command, counts)} ${target.name} (version ${version})`
     return { ...target.fields, version, rowCount, rowCounts: counts, message }

@@ -6,6 +6,7 @@ import {
   type HistoryEntry,
 } from '../../../rdd/events/job-entries.ts'
 import type { JobOutline, ListedJob, QueryStep } from '../../api/api-types.ts'
+import { plural, whole } from './format.ts'
 
 export type ListedEntry = HistoryEntry<ListedJob>
 
@@ -84,6 +85,17 @@ export function stepsOf(entry: ListedEntry): string[] {
   return [
     ...new Set((entry.jobs?.length ? entry.jobs : [entry]).flatMap(({ statement }) => statement?.step ?? [])),
   ]
+}
+
+/** What a row change has committed, as a sentence. Its report is on the last of its jobs. */
+export function changedRowsText(
+  statementId: string | undefined,
+  jobs: readonly ListedJob[],
+): string | undefined {
+  const own = jobs.findLast(({ statement }) => statement?.rowCounts && statement.id === statementId)
+  if (own?.statement?.rowCounts === undefined) return undefined
+  const { updated, deleted, inserted } = own.statement.rowCounts
+  return `The statement updated ${plural(updated, 'row')}, deleted ${whole(deleted)} and inserted ${whole(inserted)}.`
 }
 
 /** The records that releases before 0.6.0 stored have no operations. */

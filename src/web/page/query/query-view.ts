@@ -3,7 +3,7 @@ import { planOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob, QueryPlan } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { queryPlan } from '../drawings/query-plan.ts'
-import { queriesAndJobs, stepTitle, type ListedEntry } from '../model/queries.ts'
+import { changedRowsText, queriesAndJobs, stepTitle, type ListedEntry } from '../model/queries.ts'
 import { clock, plural, sentences, took } from '../model/format.ts'
 import { el, percent, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
@@ -18,6 +18,13 @@ import { queryCosts, type Cost } from './query-costs.ts'
 
 const EXPLAIN =
   'Rows flow upwards, from the tables to the result. Each step is a job, which is planned once the sizes of its inputs are known. Every task of a step reads all of a broadcast input, and only its own part of any other.'
+
+/** The rows in the plans of these steps are not those that their statement changes. */
+const STEP_ROWS = new Map([
+  ['find rows', 'The rows in its plan are intermediate results, not the rows that change.'],
+  ['write deletion vectors', 'It marks the deleted rows, and the old versions of updated ones.'],
+  ['write changed files', 'It also copies the unchanged rows of these files.'],
+])
 
 /** One query: its costs, its text, its plan, and the jobs that ran its steps. */
 export function QueryView(props: ViewProps): Child {
@@ -44,7 +51,10 @@ export function QueryView(props: ViewProps): Child {
     })
   const { text = entry.query?.text ?? '', isStandalone } = entry.small ?? plan ?? {}
   const sql = el('pre.query-text', { tabindex: 0, role: 'group', 'aria-label': 'Text of the query' }, text)
-  const open = isStandalone && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL')
+  // Releases up to 0.8.0 have called the steps of a row change standalone.
+  const isOwnText = (entry.statement?.step ?? 'write') === 'write'
+  const open =
+    isStandalone && isOwnText && el('a.far', { href: linkTo('sql', '', { q: text }) }, 'Open in SQL')
   if (jobs.length === 0)
     return [queryHeadline('Query', entry, props), panel({ title: 'Text', beside: open }, sql)]
   const frameSteps = plan?.frameSteps?.map(call => el('li', call))
@@ -124,7 +134,9 @@ function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Chi
           ? `It was small enough to run without a job, and returned ${plural(small.rows, 'row')}.`
           : `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
         step !== undefined && step !== 'write' && `It is the step "${step}" of its statement.`,
+        STEP_ROWS.get(step ?? ''),
         `It began at ${clock(startedMs, nowMs)}.`,
+        changedRowsText(entry.statement?.id, props.jobs),
       ),
     },
     reason !== undefined && el('p.note.query-reason', { class: status === 'failed' ? 'bad' : '' }, reason),

@@ -1,5 +1,6 @@
+import { useEffect } from 'preact/hooks'
 import { linkTo } from '../data/address.ts'
-import { entriesOf, shownStatus, stepsOf, type ListedEntry } from '../model/queries.ts'
+import { changedRowsText, entriesOf, shownStatus, stepsOf, type ListedEntry } from '../model/queries.ts'
 import { clock, plural, sentences, took, whole } from '../model/format.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
@@ -21,6 +22,7 @@ interface Row {
 export function StatementView(props: ViewProps): Child {
   const { address, nowMs } = props
   const entry = entriesOf(props.jobs, nowMs).find(({ jobId }) => jobId === address.rest)
+  const wholeText = useWholeText(entry, props)
   if (entry?.steps === undefined)
     return headline({
       level: 'bad',
@@ -58,6 +60,7 @@ export function StatementView(props: ViewProps): Child {
           `${plural(steps.length, 'step')}${status === 'running' ? ' so far' : ''}.`,
           steps.length > 1 && `The longest is "${stepName(longest.step)}", with ${took(longest.ms)}.`,
           `It began at ${clock(startedMs, nowMs)}.`,
+          changedRowsText(entry.jobId, props.jobs),
         ),
       },
       reason !== undefined && el('p.note.query-reason', { class: status === 'failed' ? 'bad' : '' }, reason),
@@ -72,11 +75,20 @@ export function StatementView(props: ViewProps): Child {
         { title: 'Text' },
         el(
           'pre.query-text',
-          { tabindex: 0, role: 'group', 'aria-label': 'Start of the text' },
-          statement.text,
+          { tabindex: 0, role: 'group', 'aria-label': 'Text of the statement' },
+          wholeText ?? statement.text,
         ),
       ),
   ]
+}
+
+/** The list has only the start of the text, on one line. The events of a query that is named after the statement have it all. */
+function useWholeText(entry: ListedEntry | undefined, { job, follow }: ViewProps): string | undefined {
+  const { jobId } = entry?.jobs?.find(({ query }) => query && query.text === entry.statement?.text) ?? {}
+  useEffect(() => {
+    if (jobId !== undefined) follow(jobId)
+  }, [jobId])
+  return job?.recorder.jobId === jobId ? job?.recorder.view().query?.text : undefined
 }
 
 function stepName(step: ListedEntry): string {
