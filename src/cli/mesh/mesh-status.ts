@@ -296,12 +296,18 @@ function colored({ level, text }: HealthWarning): string {
 type MemberRow = { member: MemberStatus; load: PeerVitals | undefined }
 
 const LOAD_COLUMNS: Column<MemberRow>[] = [
-  ['TASKS', ({ load }) => load && `${load.runningTasks}/${load.workers}`, 'right'],
+  ['TASKS', ({ load }) => load && taskLoad(load), 'right'],
   ['CPU', ({ load }) => load && `${Math.round(load.cpuCores * 100)} %`, 'right'],
   ['MEMORY', ({ load }) => load && humanBytes(load.rssBytes), 'right'],
   ['USED', ({ load }) => load && humanBytes(load.store.usedBytes), 'right'],
   ['FREE', ({ load }) => load && humanBytes(load.store.freeBytes), 'right'],
 ]
+
+/** A peer accepts more tasks than it has workers. */
+function taskLoad({ runningTasks, workers }: PeerVitals): string {
+  const waiting = runningTasks - workers
+  return waiting > 0 ? `${workers}/${workers}, ${waiting} waiting` : `${runningTasks}/${workers}`
+}
 
 export function memberTable(
   { members, peerId }: Pick<PeerStatus, 'members' | 'peerId'>,

@@ -99,6 +99,11 @@ describe('shoal status', () => {
     expect(shown(withPeer(undefined))).toContain('none is known to be lost, but not all peers answer')
   })
 
+  test('shows the tasks beyond the workers of a peer as waiting', () => {
+    const load = new Map([[member(1).peerId, vitals({ workers: 1, runningTasks: 4 })]])
+    expect(plain(memberTable({ peerId: 'id-9', members: [member(1)] }, load))).toContain('1/1, 3 waiting')
+  })
+
   test('distinguishes draining, quarantined, returned and departed peers', () => {
     const rows = plain(
       memberTable({

@@ -37,7 +37,7 @@ export interface PeersProps {
 export function PeersPanel(props: PeersProps): Child {
   const {
     history,
-    moment: { copies },
+    moment: { copies, peers },
     player: { atMs, isAtEnd, seek, button },
     startMs,
   } = props
@@ -58,14 +58,7 @@ export function PeersPanel(props: PeersProps): Child {
       ],
       'strip',
     ],
-    [
-      'Tasks',
-      ({ load, vitals }) => [
-        load?.runningTasks ?? '–',
-        vitals !== undefined && el('small', `/${vitals.workers}`),
-      ],
-      'num wide',
-    ],
+    ['Tasks', tasksCell, 'num wide'],
     ['Memory', ({ load }) => bytes(load?.rssBytes), 'num wide'],
     ['Holds', ({ load }) => bytes(load?.usedBytes), 'num'],
     ['Disk free', ({ vitals }) => (vitals === undefined ? '–' : diskCell(vitals, all)), 'num wide'],
@@ -82,7 +75,7 @@ export function PeersPanel(props: PeersProps): Child {
       'tr',
       el('th', { scope: 'row' }, 'Under-replicated'),
       el('td.strip', strip(strips.underReplicated)),
-      el('td.num', { colspan: 4 }, lacking),
+      el('td.num', { colspan: 4 }, peers.length === 0 ? '–' : lacking),
     ),
     el(
       'tr',
@@ -157,6 +150,14 @@ function nameCell({ name, state, leads, isDraining, temporary = false }: Row): C
     ' ',
     el('span.role', { class: level }, role),
   )
+}
+
+/** A peer accepts more tasks than it has workers, so that none of these waits for the next. */
+function tasksCell({ load, vitals }: Row): Child {
+  if (load === undefined || vitals === undefined) return load?.runningTasks ?? '–'
+  const { runningTasks, workers } = vitals
+  const waiting = runningTasks - workers
+  return [Math.min(runningTasks, workers), el('small', `/${workers}`, waiting > 0 && `, ${waiting} waiting`)]
 }
 
 function diskCell({ space, store: { freeBytes, diskBytes, disk } }: PeerVitals, all: readonly Row[]): Child {
