@@ -1,5 +1,5 @@
 import { h } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { ListedJob } from '../../api/api-types.ts'
 import { linkTo, setQueryParam } from '../data/address.ts'
 import type { LiveState } from '../data/connection.ts'
@@ -16,6 +16,8 @@ import type { ViewProps } from './view-props.ts'
 
 /** Stage bars wrap around after this many rows. */
 const STRIP_ROWS = 4
+/** Browsers limit how often the URL may change. */
+const TYPING_MS = 300
 
 /** Running and recent jobs. */
 export function JobsView(props: ViewProps): Child {
@@ -23,13 +25,17 @@ export function JobsView(props: ViewProps): Child {
   const jobs = entriesOf(props.jobs, nowMs)
   const [search, setSearch] = useState(props.address.query.get('q') ?? '')
   const found = jobs.filter(job => matchesSearch(job, search))
+  useEffect(() => {
+    const timer = setTimeout(() => setQueryParam('q', search || undefined), TYPING_MS)
+    return () => clearTimeout(timer)
+  }, [search])
   const searchField = el('input.far', {
     type: 'search',
     value: search,
     placeholder: 'Name, table, path, line …',
     'aria-label': 'Search the jobs',
     onInput: ({ currentTarget }) => setSearch(currentTarget.value),
-    onBlur: () => setQueryParam('q', search || undefined),
+    onChange: ({ currentTarget }) => setQueryParam('q', currentTarget.value || undefined),
   })
   const running = jobs.filter(({ status }) => status === 'running').length
   const text = `${capital(spelled(running, 'job is', 'jobs are'))} running. The history has ${spelled(jobs.length - running, 'completed job')}.`
