@@ -36,6 +36,8 @@ const meshEvent = z.discriminatedUnion('type', [
     state: z.enum(['up', 'silent', 'gone', 'stopped', 'left']),
     /** True for a temporary peer, which has left as soon as it is stopped or dead. */
     temporary: z.boolean().optional(),
+    /** When the peer left or was declared dead, if that was before the observing peer started. */
+    happenedMs: z.number().optional(),
   }),
   documented({
     /** When the change was observed, in epoch milliseconds. */

@@ -17,6 +17,7 @@ export class HistoryRecorder implements Disposable {
   readonly #onSample: () => void
   readonly #events = new MeshEventHistory()
   readonly #samples: PeerSample[] = []
+  readonly #startedMs = Date.now()
   #spent = { atMs: 0, processorMs: 0 }
   #usedBytes = 0
   #isMeasuring = false
@@ -153,14 +154,18 @@ export class HistoryRecorder implements Disposable {
     this.#observedIndex = status.appliedIndex
     this.#events.record([
       ...state.members.members().map((member): MeshEvent => {
-        const { peerId, name, temporary } = member
+        const { peerId, name, temporary, sinceMs } = member
+        const presence = presenceOf(memberStatus(member, this.#parts, status))
+        // A peer that has restarted learns of these only as it applies the log again.
+        const isEarlier = member.state !== 'up' && presence !== 'up' && sinceMs < this.#startedMs
         return {
           timeMs,
           type: 'peer',
           peerId,
           name,
-          state: presenceOf(memberStatus(member, this.#parts, status)),
+          state: presence,
           ...(temporary === true && { temporary }),
+          ...(isEarlier && { happenedMs: sinceMs }),
         }
       }),
       { timeMs, type: 'voters', voters: voters.toSorted() },
@@ -178,7 +183,8 @@ function presenceOf({
 }: PeerStatus['members'][number]): Extract<MeshEvent, { type: 'peer' }>['state'] {
   if (state === 'left' || liveness === 'left') return 'left'
   if (liveness === 'alive') return 'up'
-  if (temporary === true && (liveness === 'stopped' || liveness === 'dead')) return 'left'
+  const isGone = liveness === 'dead' || state === 'down'
+  if (temporary === true && (liveness === 'stopped' || isGone)) return 'left'
   if (liveness === 'stopped') return 'stopped'
-  return liveness === 'dead' || state === 'down' ? 'gone' : 'silent'
+  return isGone ? 'gone' : 'silent'
 }

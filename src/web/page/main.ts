@@ -24,8 +24,8 @@ import { StreamView } from './views/stream-view.ts'
 
 /** Browser entry point. Renders the view for the current URL whenever the URL or the live state changes. */
 
-const cameFrom = restoreAfterFailover()
-const connection = new Connection(draw)
+const { cameFrom, servers } = restoreAfterFailover()
+const connection = new Connection(draw, servers)
 const uploads = new Uploads(draw)
 /** Used as a key, so that each navigation remounts the view. */
 let navigations = 0

@@ -4,7 +4,8 @@ import type { MeshEvent } from '../../../src/node/index.ts'
 import { MeshEventHistory } from '../../../src/node/status/mesh-event-history.machine.ts'
 import type { Connectivity } from '../../../src/web/api/api-types.ts'
 import { linksOf } from '../../../src/web/page/model/links.ts'
-import { mergeHistory, snapshotAt } from '../../../src/web/page/model/mesh-snapshot.ts'
+import { KnownServers } from '../../../src/web/page/model/known-servers.ts'
+import { mergeHistory, reloadHistory, snapshotAt } from '../../../src/web/page/model/mesh-snapshot.ts'
 import { eventLogOf } from '../../../src/web/page/model/event-log.ts'
 import { healthSummary } from '../../../src/web/page/model/health-summary.ts'
 
@@ -156,6 +157,46 @@ test('overlapping histories merge without duplicate samples or events, in either
     expect(events).toEqual(eventsAt(0))
     expect(peers[0]!.samples.map(({ timeMs }) => Math.round(timeMs / 1_000))).toEqual([2, 4, 6, 8])
   }
+})
+
+test('nothing is known of the time before a restart, even to a page that was open then', () => {
+  const before = { nowMs: 5, events: eventsAt(0), peers: [] }
+  const { events } = reloadHistory(before, { nowMs: 30, events: eventsAt(20), peers: [] })
+  expect(snapshotAt(events, 10).peers).toEqual([])
+  expect(snapshotAt(events, 20).peers).toHaveLength(5)
+})
+
+test('a peer that left before a restart is logged once, at that time', () => {
+  const spot = { type: 'peer', peerId: 't1', name: 't1', temporary: true } as const
+  const events: MeshEvent[] = [
+    ...eventsAt(20),
+    { ...spot, timeMs: 21, state: 'silent' },
+    { timeMs: 22, type: 'leader', leader: 'p2', term: 2 },
+    { ...spot, timeMs: 23, state: 'left', happenedMs: 7 },
+  ]
+  expect(eventLogOf(events).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
+    '7 t1 has left the mesh.',
+    '22 p2 leads, in term 2.',
+  ])
+})
+
+test("a page remembers the servers of members that are down, and takes from its URL only those on a member's machine", () => {
+  const members = PEERS.map((name, at) => ({
+    name,
+    state: name === 'p5' ? ('left' as const) : ('down' as const),
+    host: name,
+    addresses: [`/ip4/192.0.2.${at + 1}/tcp/4001`],
+  }))
+  const brought = { p1: 'http://192.0.2.1:4040', p2: 'http://example.com', p3: 'javascript://192.0.2.3' }
+  const servers = new KnownServers(
+    Object.entries(brought).map(([name, url]) => ({ name, url, isTrusted: false })),
+  )
+  servers.add(['p4', 'p5'].map(name => ({ name, url: `http://${name}.example` })))
+  servers.add([])
+  expect(servers.of(members, 'here')).toEqual([
+    { name: 'p1', url: brought.p1, isTrusted: false },
+    { name: 'p4', url: 'http://p4.example', isTrusted: true },
+  ])
 })
 
 test('a temporary peer is marked, and its loss is no fault', () => {

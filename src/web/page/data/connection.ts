@@ -1,6 +1,7 @@
 import type { ListedJob, LiveEvents, MeshHistory, MeshState, OtherServers } from '../../api/api-types.ts'
 import { JobRecorder } from '../model/job-recorder.ts'
-import { mergeHistory, HISTORY_MS } from '../model/mesh-snapshot.ts'
+import { KnownServers, type Server } from '../model/known-servers.ts'
+import { mergeHistory, reloadHistory, HISTORY_MS } from '../model/mesh-snapshot.ts'
 import { partitionsOf, type Partition } from '../model/partitions.ts'
 import { getJson } from './api-client.ts'
 import { PROBE_TIMEOUT_MS, findFailoverUrl } from './failover.ts'
@@ -33,13 +34,16 @@ export interface LiveState {
 export class Connection {
   live: LiveState = { link: 'open', nowMs: Date.now(), placements: [], others: { doors: [] } }
   readonly #onChange: () => void
+  readonly #servers: KnownServers
   #current = new AbortController()
   #clockOffsetMs = 0
   #watchdog: number | undefined
   #willDraw = false
 
-  constructor(onChange: () => void) {
+  /** @param brought The servers that the page knew before it moved here. */
+  constructor(onChange: () => void, brought: readonly Server[]) {
     this.#onChange = onChange
+    this.#servers = new KnownServers(brought)
     let hiding: number | undefined
     document.addEventListener('visibilitychange', () => {
       clearTimeout(hiding)
@@ -88,7 +92,10 @@ export class Connection {
     })
     on('mesh', mesh => ({ mesh }))
     on('jobs', jobs => ({ jobs }))
-    on('doors', others => ({ others }))
+    on('doors', others => {
+      this.#servers.add(others.doors)
+      return { others }
+    })
     on('news', news =>
       this.live.history === undefined ? {} : { history: mergeHistory(this.live.history, news) },
     )
@@ -114,7 +121,7 @@ export class Connection {
   async #loadHistory(signal: AbortSignal): Promise<void> {
     try {
       const past = await getJson('history', '', signal)
-      this.#update({ history: mergeHistory(this.live.history, past) })
+      this.#update({ history: reloadHistory(this.live.history, past) })
     } catch {
       if (!signal.aborted) await this.#failOver()
     }
@@ -130,7 +137,9 @@ export class Connection {
     if (own?.status === 401) this.#update({ link: 'refused' })
     else if (own?.ok !== true) {
       if (this.live.link !== 'alone') this.#update({ link: 'searching' })
-      const there = await findFailoverUrl(this.live.others, this.live.mesh?.name ?? '')
+      const { mesh, others } = this.live
+      const former = this.#servers.of(mesh?.members ?? [], location.hostname)
+      const there = await findFailoverUrl(others, former, mesh?.name ?? '')
       if (signal.aborted) return
       if (there !== undefined) return location.replace(there)
       this.#update({ link: 'alone' })

@@ -58,9 +58,11 @@ export function sparklinesOf({ events, peers, nowMs }: MeshHistory, startMs: num
     copies.map(({ event }) => event.underReplicated),
     1,
   )
-  const missing = copies.map(({ event, fromMs, toMs }) =>
-    box([x(fromMs), HEIGHT], x(toMs) - x(fromMs), (-20 * event.underReplicated) / missingMax),
-  )
+  // With too few peers, blocks that lack a replica are not counted, because repair has nowhere to put one.
+  const missing = copies.flatMap(({ event: { underReplicated, isShort }, fromMs, toMs }) => {
+    const share = isShort ? 1 : underReplicated / missingMax
+    return share === 0 ? [] : box([x(fromMs), HEIGHT], x(toMs) - x(fromMs), -20 * share)
+  })
   const drawn = new Map<string, Child>()
   return {
     ofPeer: peerId => drawn.get(peerId) ?? drawn.set(peerId, draw(peerId)).get(peerId),

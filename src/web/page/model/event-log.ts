@@ -20,19 +20,28 @@ const OF_PEER: Record<Presence, Line> = {
   left: ['ok', 'has left the mesh'],
 }
 
-/** Formats mesh events as sentences, oldest first. Events that only record the initial state are skipped. */
+/** Formats mesh events as sentences, oldest first. Those of the initial state are skipped, unless they have a time of their own. */
 export function eventLogOf(events: readonly MeshEvent[]): LogLine[] {
   const names = new Map<string, string>()
   let copies: MeshEventOf<'copies'> | undefined
-  return events.flatMap(event => {
+  // Until a restarted peer has applied its log again, it may take a peer that has left for a silent one.
+  const corrections = new Map(
+    events.flatMap(event =>
+      event.type === 'peer' && event.happenedMs !== undefined ? [[event.peerId, event]] : [],
+    ),
+  )
+  const log = events.flatMap(event => {
     const lines: Line[] = []
     if (event.type === 'peer') {
+      const correction = corrections.get(event.peerId)
+      if (event.timeMs < (correction?.timeMs ?? 0) && event.state !== 'up') return []
       const [level, text] = OF_PEER[event.state]
       const isNew = event.state === 'up' && !names.has(event.peerId)
       const isTemporary = event.temporary === true
       const joins = isTemporary ? 'joins as a temporary peer' : 'joins'
       lines.push([isTemporary ? 'ok' : level, `${event.name} ${isNew ? joins : text}.`])
       names.set(event.peerId, event.name)
+      if (event.happenedMs !== undefined) return linesAt(event.happenedMs, lines)
     } else if (event.type === 'leader') {
       const { leader, term } = event
       lines.push(
@@ -44,10 +53,13 @@ export function eventLogOf(events: readonly MeshEvent[]): LogLine[] {
       if (copies !== undefined) lines.push(...replicationLines(copies, event))
       copies = event
     }
-    return event.timeMs === events[0]?.timeMs
-      ? []
-      : lines.map(([level, text]) => ({ atMs: event.timeMs, level, text }))
+    return event.timeMs === events[0]?.timeMs ? [] : linesAt(event.timeMs, lines)
   })
+  return log.sort((a, b) => a.atMs - b.atMs)
+}
+
+function linesAt(atMs: number, lines: readonly Line[]): LogLine[] {
+  return lines.map(([level, text]) => ({ atMs, level, text }))
 }
 
 function* replicationLines(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): Generator<Line> {

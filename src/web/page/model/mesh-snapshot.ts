@@ -28,9 +28,8 @@ const SAME_SAMPLE_MS = 1_000
 /** Maximum events retained, in addition to the latest one of each subject. */
 const EVENTS_MAX = 2_000
 
-/** Replays the events up to a time, which is clamped to that of the first event. */
+/** Replays the events up to a time. Before the first event, it has no peers. */
 export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSnapshot {
-  const untilMs = Math.max(timeMs, events[0]?.timeMs ?? 0)
   const peers = new Map<string, MeshEventOf<'peer'>>()
   let copies: MeshSnapshot['copies'] = {
     underReplicated: 0,
@@ -42,7 +41,7 @@ export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSn
   let leader: string | undefined
   let voters: string[] = []
   for (const event of events) {
-    if (event.timeMs > untilMs) break
+    if (event.timeMs > timeMs) break
     if (event.type === 'peer') peers.set(event.peerId, event)
     else if (event.type === 'leader') leader = event.leader
     else if (event.type === 'voters') voters = event.voters
@@ -88,6 +87,15 @@ export function mergeHistory(known: MeshHistory | undefined, more: MeshHistory):
     })
   }
   return { nowMs, events, peers: [...peers.values()] }
+}
+
+/**
+ * Replaces the page's events with a peer's whole history. The peer may have restarted, and its last events before that
+ * would seem to hold while it was down.
+ */
+export function reloadHistory(known: MeshHistory | undefined, whole: MeshHistory): MeshHistory {
+  const events = known?.events.filter(({ timeMs }) => timeMs >= whole.nowMs) ?? []
+  return mergeHistory(known && { ...known, events }, whole)
 }
 
 /** The interval during which each event was the latest, clipped to the given range. */

@@ -22,7 +22,15 @@ export function Banner({
   const [isRead, setRead] = useState(false)
   const { mesh, link } = live
   // `cameFrom` comes from the URL, so it is untrusted.
-  const hasMoved = !isRead && link === 'open' && mesh?.members.some(({ name }) => name === cameFrom) === true
+  const isMember = mesh?.members.some(({ name }) => name === cameFrom) === true
+  const answers = mesh?.peers.some(({ name, vitals }) => name === cameFrom && vitals !== undefined) === true
+  const hasMoved = !isRead && link === 'open' && isMember && !answers
+  // Once the peer is back, the note must not return with its next failure.
+  const wasShown = useRef(false)
+  wasShown.current ||= hasMoved
+  useEffect(() => {
+    if (answers && wasShown.current) setRead(true)
+  }, [answers])
   return el(
     'div',
     { role: 'status' },

@@ -4,7 +4,7 @@ import type { MeshHistory } from '../../api/api-types.ts'
 import { snapshotAt, HISTORY_MS } from '../model/mesh-snapshot.ts'
 import { entriesOf } from '../model/queries.ts'
 import { eventLogOf } from '../model/event-log.ts'
-import { healthSummary } from '../model/health-summary.ts'
+import { healthSummary, type HealthSummary } from '../model/health-summary.ts'
 import { clock } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { eventList, headline, panel } from '../parts/frames.ts'
@@ -38,7 +38,15 @@ export function MeshView({
   const { atMs, isAtEnd, seek } = player
   const moment = snapshotAt(events, isAtEnd ? Infinity : atMs)
   const warnings = mesh.worries.toSorted((a, b) => a.level.localeCompare(b.level))
-  const verdict = healthSummary(moment, mesh.files.files === 0, isAtEnd ? mesh.connectivity : undefined)
+  const firstMs = events[0]?.timeMs ?? endMs
+  const isRecorded = isAtEnd || atMs >= firstMs
+  const verdict: HealthSummary = isRecorded
+    ? healthSummary(moment, mesh.files.files === 0, isAtEnd ? mesh.connectivity : undefined)
+    : {
+        level: 'warn',
+        head: `${mesh.name} has no record of that time.`,
+        text: `Its history begins at ${clock(firstMs, nowMs)}, after its last start. A peer that has been up for longer may have more.`,
+      }
   const hasWarnings = isAtEnd && verdict.level === 'ok' && warnings.length > 0
   const warningLines = [
     warnings.slice(0, WARNINGS_SHOWN).map(({ level, text }) => el('li', { class: level }, text)),
@@ -69,7 +77,7 @@ export function MeshView({
       'div.pair.overview',
       el(
         'div.column',
-        h(DataPanel, { mesh, moment, placements, atMs: isAtEnd ? nowMs : atMs }),
+        isRecorded && h(DataPanel, { mesh, moment, placements, atMs: isAtEnd ? nowMs : atMs }),
         panel(
           {
             title: 'Latest jobs',
