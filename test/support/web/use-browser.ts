@@ -26,7 +26,8 @@ export function useBrowser(): (address: string, options?: BrowserContextOptions)
     page.on('console', said => /Content.Security.Policy/i.test(said.text()) && faults.push(said.text()))
     page.on(
       'request',
-      request => /^(?:blob:)?http:\/\/(?:127\.|localhost:)/.test(request.url()) || faults.push(request.url()),
+      request =>
+        /^(?:blob:)?http:\/\/(?:127\.|localhost:|\[::1\]:)/.test(request.url()) || faults.push(request.url()),
     )
     onTestFinished(async ({ task }) => {
       if (task.result?.state === 'fail') console.log(page.url(), await page.locator('body').innerText())
@@ -41,6 +42,13 @@ export function useBrowser(): (address: string, options?: BrowserContextOptions)
 /** Waits until the text is visible. */
 export async function sees(page: Page, text: string | RegExp): Promise<void> {
   await page.getByText(text).filter({ visible: true }).first().waitFor()
+}
+
+/** The texts of a table's column, from its body. */
+export async function cellsOf(table: Locator, heading: string): Promise<string[]> {
+  await table.waitFor()
+  const at = (await table.locator('thead th').allTextContents()).indexOf(heading)
+  return await table.locator(`tbody tr > :nth-child(${at + 1})`).allTextContents()
 }
 
 /** An HTML injection payload for names, cells and output. `useBrowser` fails the test if it is not escaped. */
