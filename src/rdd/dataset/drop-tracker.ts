@@ -1,7 +1,6 @@
 import { hasCode } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
 import { setBounded } from '../../base/maps.ts'
-import type { ConsumedRun } from '../lineage/requester.ts'
 import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
@@ -106,7 +105,7 @@ export class DropTracker {
   async *#withinLimits(
     plan: Plan,
     sources: readonly Source[],
-    options: ConsumedRun,
+    options: RunOptions,
   ): AsyncGenerator<PartialResult, void> {
     const stop = new AbortController()
     const signal = AbortSignal.any([stop.signal, ...(options.signal ? [options.signal] : [])])
@@ -114,9 +113,9 @@ export class DropTracker {
       record(sources, reportsIn(updates))
       if (sources.some(isExceeded)) stop.abort(new Error(EXCEEDED))
     })
-    const failure: ConsumedRun['failure'] = () =>
+    const failure: RunOptions['failure'] = () =>
       sources.some(isExceeded) ? { code: 'BAD_CONTENT', message: EXCEEDED, details: {} } : options.failure?.()
-    const run: ConsumedRun = { ...options, signal, failure }
+    const run: RunOptions = { ...options, signal, failure }
     try {
       if (plan.only?.length === 0) return
       for await (const partial of this.#runner.run(plan, run)) {

@@ -14,12 +14,6 @@ export interface PartialRows {
   updates?: Uint8Array | undefined
 }
 
-/** What `partials` adds to the options of a job. */
-export interface ConsumedRun extends RunOptions {
-  /** The error for which the program has stopped reading the results, unless it has cancelled or has enough. */
-  failure?: () => WireError | undefined
-}
-
 /** Partitions of the plan's last node that its action computes. */
 export function resultPartitions(plan: Plan): readonly number[] {
   return plan.only ?? Array.from({ length: plan.nodes.at(-1)!.partitions }, (_, partition) => partition)
@@ -41,7 +35,7 @@ export async function* partials(
   let previous = -1
   let hasFailed = false
   let failure: WireError | undefined
-  const run: ConsumedRun = { ...options, failure: () => failure }
+  const run: RunOptions = { ...options, failure: () => failure }
   try {
     for await (const { partition, bytes, spooled, updates } of runner.run(plan, run)) {
       if (!expected.delete(partition))

@@ -1,3 +1,4 @@
+import type { WireError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { SkipOptions } from '../../base/hidden-files.ts'
 import type { Revision } from '../../base/revision.ts'
@@ -58,6 +59,8 @@ export interface RunOptions extends AbortOptions {
   isHelper?: boolean
   /** It continues a job whose results the program has, so it must fail if a shuffle is recomputed differently. */
   hasEarlierResults?: boolean
+  /** The error for which the program has stopped reading the results, unless it has cancelled or has enough. */
+  failure?: () => WireError | undefined
   /** The query that the job belongs to. */
   query?: QueryTrace
   /** The step of that query that it runs. @default the last */

@@ -8,7 +8,6 @@ import {
   withDeadline,
   type AbortOptions,
   type Logger,
-  type WireError,
 } from '../../../base/index.ts'
 import { withPlugAndPlayAdvice } from '../../../base/process/plug-and-play.ts'
 import {
@@ -184,10 +183,7 @@ export class JobClient implements JobRunner {
     return retryRefused(plan, options, (...job) => this.#runJob(...job))
   }
 
-  async *#runJob(
-    plan: Plan,
-    options: RunOptions & { failure?: () => WireError | undefined },
-  ): AsyncGenerator<PartialResult> {
+  async *#runJob(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
