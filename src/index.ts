@@ -35,19 +35,8 @@ export { everywhere, portableHash, pure, RDD, StorageLevel } from './rdd/index.t
 export { createLocal } from './node/local/create-local.ts'
 export type { ShoalContext } from './node/shoal-context.ts'
 export { DataFrame, Table, udf } from './sql/index.ts'
-export {
-  array,
-  concat,
-  concatWs,
-  count,
-  denseRank,
-  Expr,
-  greatest,
-  least,
-  lit,
-  rank,
-  rowNumber,
-} from './sql/index.ts'
+export { array, concat, concatWs, Expr, greatest, least, lit, sequence } from './sql/index.ts'
+export { count, cumeDist, denseRank, ntile, percentRank, rank, rowNumber } from './sql/index.ts'
 export { sql, struct, when } from './sql/index.ts'
 export type { Case, Columns, SortOrder, WindowFunction, WindowOptions } from './sql/index.ts'
 export type { FrameReader, GroupedFrame, JoinType, ShowOptions, UntypedRow } from './sql/index.ts'

@@ -1,15 +1,30 @@
 import { checkArgumentCounts } from '../../rdd/argument-counts.ts'
-import { callSite } from '../../rdd/call-site.ts'
-import { checkOptions } from '../../rdd/known-options.ts'
+import { callSite, useCallerStacks } from '../../rdd/call-site.ts'
+import { ACTION } from '../../rdd/dataset/option-names.ts'
+import type { ActionOptions } from '../../rdd/dataset/run.ts'
+import { checkArguments, checkOptions, mistakeOfCall } from '../../rdd/known-options.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { evaluate } from '../frame/columns/callback.ts'
 import { Expr, nodeOf, sortKeyOf, type SortOrder } from '../frame/columns/expr.ts'
 import * as derived from '../frame/columns/derived-steps.ts'
+import * as sampling from '../frame/columns/sampling.ts'
+import {
+  conditionOf,
+  isRecord,
+  namedNodes,
+  namesOf,
+  pivotValues,
+  type Warn,
+} from '../frame/columns/step-arguments.ts'
+import * as summaries from '../frame/columns/summaries.ts'
+import { count } from '../frame/columns/functions.ts'
+import { isFraction } from '../frame/methods/statistics.ts'
 import { checkArgument, checkCount } from '../frame/methods/arguments.ts'
 import type { JoinType } from '../frame/tree/query.ts'
-import { columnNode, type ExpressionNode } from '../frame/compiler/expression-tree.ts'
+import { columnNode } from '../frame/compiler/expression-tree.ts'
 import type { NamedNodes, Operation } from '../frame/compiler/step.ts'
 import { FrameActions, partsOf } from './frame-actions.ts'
+import { makeRepeatable } from './frame-table.ts'
 import type { Constant } from '../frame/columns/value-types.ts'
 import { withHints } from '../frame/pyspark-hints.ts'
 import type * as Checks from '../frame/row-checks.ts'
@@ -20,7 +35,6 @@ import type { Certain, ColumnName, Columns, NamedColumns, RowOf, UntypedRow } fr
 type Condition = Expr<boolean | null>
 /** A sort key. An expression alone sorts ascending. */
 type Key = Expr<unknown> | SortOrder
-type Warn = (text: string) => void
 /** Whether a row of the left side matches one of the right side. */
 type JoinCondition<Left, Right> = (left: Columns<Left>, right: Columns<Right>) => Condition
 /** What a join matches rows by. */
@@ -37,6 +51,13 @@ export interface GroupedFrame<Row extends object, Keys extends keyof Row, Sure =
   agg<Named extends NamedColumns>(
     aggregates: (columns: Columns<Row>) => Named,
   ): DataFrame<Rows.Grouped<Row, Keys, Sure, RowOf<Named>>>
+  /**
+   * Returns one row for each group, with its keys and its number of rows as `count`.
+   * @example
+   * const sales = mesh.parallelize([{ shop: 'Oslo' }, { shop: 'Oslo' }], 1).toDF()
+   * await sales.groupBy('shop').count().first() // → { shop: 'Oslo', count: 2 }
+   */
+  count(): DataFrame<Rows.Grouped<Row, Keys, Sure, { count: number }>>
   /**
    * Gives each of these values of a column its own aggregates. Rows with other values are in none of them.
    * @example
@@ -56,6 +77,8 @@ export interface PivotedFrame<Row extends object, Keys extends keyof Row, Title 
   agg<Named extends NamedColumns>(
     aggregates: (columns: Columns<Row>) => Named,
   ): DataFrame<Rows.Grouped<Row, Keys, Sure, Rows.Pivoted<Title, RowOf<Named>>>>
+  /** Returns one row for each group, with the number of its rows that have each value. */
+  count(): DataFrame<Rows.Grouped<Row, Keys, Sure, Rows.Pivoted<Title, { count: number }>>>
 }
 
 /**
@@ -205,20 +228,23 @@ export class DataFrame<
   }
 
   /**
-   * Removes the rows that have NULL in any of these columns, and `null` from their types.
+   * Removes the rows that have NULL in any column, or in any of those named, and `null` from their types.
    * @example
    * const df = mesh.parallelize([{ n: 1 }, { n: null }], 1).toDF()
    * await df.dropNulls('n').collect() // → [ { n: 1 } ]
    */
+  dropNulls(): DataFrame<Rows.NotNull<Row, keyof Row>>
+  /** Tests only these columns. */
   dropNulls<Name extends ColumnName<Row>, Names extends [Name, ...Name[]] = [Name, ...Name[]]>(
     ...names: Names
-  ): DataFrame<Rows.NotNull<Row, Names[number]>> {
-    const tests = namesOf('dropNulls', names).map(name => new Expr(columnNode(name)).isNotNull())
-    return this.#then('dropNulls', { op: 'where', condition: nodeOf(tests.reduce((a, b) => a.and(b))) })
+  ): DataFrame<Rows.NotNull<Row, Names[number]>>
+  dropNulls(...names: string[]): FrameActions<object> {
+    return this.#then('dropNulls', derived.dropNulls(names.length === 0 ? [] : namesOf('dropNulls', names)))
   }
 
   /**
-   * Replaces the NULLs of these columns by values, and removes `null` from their types. NaN is no NULL.
+   * Replaces the NULLs of these columns by values, and removes `null` from their types. NaN is no NULL. A fraction makes a
+   * column of integers a DOUBLE.
    * @example
    * const df = mesh.parallelize([{ n: 1 }, { n: null }], 1).toDF()
    * await df.fillNulls({ n: 0 }).collect() // → [ { n: 1 }, { n: 0 } ]
@@ -242,11 +268,47 @@ export class DataFrame<
    * Math.round(drawn / 1000) // → 1
    */
   sample(fraction: number, seed?: number): DataFrame<Row> {
-    const isFraction = typeof fraction === 'number' && fraction >= 0 && fraction <= 1
-    checkArgument(isFraction, 'sample', 'a fraction from 0 to 1, and then a seed', fraction)
-    if (seed === undefined) return this.#then<Row>('sample', derived.randomSample(fraction)).cache()
-    checkArgument(Number.isSafeInteger(seed), 'sample', 'an integer as its seed', seed)
-    return this.#then('sample', derived.seededSample(fraction, seed))
+    checkArgument(isFraction(fraction), 'sample', 'a fraction from 0 to 1, and then a seed', fraction)
+    if (seed === undefined) return this.#then<Row>('sample', sampling.randomSample(fraction)).cache()
+    return this.#then('sample', sampling.seededSample(fraction, seed))
+  }
+
+  /**
+   * Splits the rows at random, in proportion to the weights. Each row is in exactly one part, in every action. Lazy;
+   * each part shuffles the rows, like a `sample` with a seed. If they are not provably deterministic, as after `limit`
+   * or a udf, the first action stores them once for all parts.
+   * @param seed Gives the same parts of the same rows on any mesh of one version.
+   * @example
+   * const [training, test] = mesh.sql('from range(10000)').toDF().randomSplit([0.8, 0.2], 42)
+   * const sizes = [await training.count(), await test.count()]
+   * sizes.map(size => Math.round(size / 1000)) // → [ 8, 2 ]
+   */
+  randomSplit<const Weights extends readonly number[]>(
+    weights: Weights,
+    seed?: number,
+  ): { -readonly [At in keyof Weights]: DataFrame<Row> }
+  randomSplit(weights: readonly number[], seed?: number): DataFrame<Row>[] {
+    const parts = sampling.randomSplit(weights, seed)
+    const input = this.#repeatable('randomSplit')
+    return parts.map(part => input.#then('randomSplit', part))
+  }
+
+  /**
+   * A stratified sample: keeps each row with the probability that `fractions` has for its value in a column, or else
+   * never. Lazy. It shuffles and stores rows as {@link DataFrame.randomSplit} does, so all actions see the same sample.
+   * @param fractions An object, also for numbers and booleans, or a Map, which can have the key `null`.
+   * @example
+   * const trips = mesh.sql('select range < 100 as late from range(10000)').toDF()
+   * const balanced = trips.sampleBy('late', { true: 1, false: 0.01 }, 42)
+   * await balanced.where(e => e.late).count() // → 100
+   */
+  sampleBy<Name extends ColumnName<Row>>(
+    name: Name,
+    fractions: sampling.StratumFractions<Row[Name]>,
+    seed?: number,
+  ): DataFrame<Row> {
+    namesOf('sampleBy', [name])
+    return this.#repeatable('sampleBy').#then('sampleBy', sampling.sampleBy(name, fractions, seed))
   }
 
   /** Joins on a condition: `join(users, (e, u) => e.userId.eq(u.id), 'left')`. */
@@ -316,17 +378,25 @@ export class DataFrame<
       checkCount('agg', 1, given)
       return namedNodes('agg', given[0], this.#warn)
     }
+    const counted = (given: readonly unknown[]): NamedNodes => {
+      checkCount('count', 0, given)
+      return [['count', nodeOf(count())]]
+    }
     return withHints('groups', {
+      count: (...none) => this.#then('groupBy().count', { op: 'agg', keys: names, columns: counted(none) }),
       agg: (...aggregates) =>
         this.#then('groupBy().agg', { op: 'agg', keys: names, columns: aggregatesOf(aggregates) }),
       pivot: (name, given) => {
         namesOf('pivot', [name])
         const values = pivotValues(given)
+        const cells = (aggregates: NamedNodes): Operation => ({
+          op: 'agg',
+          keys: names,
+          columns: derived.pivotColumns(name, values, aggregates),
+        })
         return withHints('groups', {
-          agg: (...aggregates) => {
-            const columns = derived.pivotColumns(name, values, aggregatesOf(aggregates))
-            return this.#then('pivot().agg', { op: 'agg', keys: names, columns })
-          },
+          count: (...none) => this.#then('pivot().count', cells(counted(none))),
+          agg: (...aggregates) => this.#then('pivot().agg', cells(aggregatesOf(aggregates))),
         })
       },
     })
@@ -448,8 +518,123 @@ export class DataFrame<
    */
   describe<Names extends ColumnName<Row>[]>(
     ...names: Names
-  ): DataFrame<Rows.Described<Row, Names, derived.Statistic>> {
-    return this.#then('describe', derived.describe(names.length === 0 ? [] : namesOf('describe', names)))
+  ): DataFrame<Rows.Described<Row, Names, (typeof summaries.DESCRIBED)[number]>> {
+    const chosen = names.length === 0 ? [] : namesOf('describe', names)
+    return this.#then('describe', summaries.summary(summaries.DESCRIBED, chosen))
+  }
+
+  /**
+   * Like `describe` of all columns, with the quartiles. A quantile is exact, and is a value of its column.
+   * @param statistics Those to compute instead, such as `'min'`, `'99%'` or `'count_distinct'`.
+   * @example
+   * const df = mesh.sql('select unnest([1, 2, 3, 10]) as n').toDF()
+   * await df.summary().where(e => e.summary.eq('50%')).first() // → { summary: '50%', n: '2' }
+   */
+  summary(...statistics: summaries.Statistic[]): DataFrame<Rows.Described<Row, [], summaries.Statistic>> {
+    return this.#then(
+      'summary',
+      summaries.summary(statistics.length === 0 ? summaries.SUMMARIZED : statistics),
+    )
+  }
+
+  /**
+   * Returns the values of a numeric column at these fractions of its sorted rows, or `[]` if it has none. It skips NULL
+   * and NaN, and does not interpolate. An action.
+   * @param relativeError The error that the caller accepts. The values are always exact.
+   * @example
+   * const df = mesh.sql('select unnest([1, 2, 3, 10]) as n').toDF()
+   * await df.approxQuantile('n', [0.5, 1]) // → [ 2, 10 ]
+   */
+  approxQuantile(
+    name: ColumnName<Row>,
+    fractions: readonly number[],
+    relativeError?: number,
+    options?: ActionOptions,
+  ): Promise<number[]>
+  /** The same for each of several columns. */
+  approxQuantile(
+    names: readonly ColumnName<Row>[],
+    fractions: readonly number[],
+    relativeError?: number,
+    options?: ActionOptions,
+  ): Promise<number[][]>
+  async approxQuantile(
+    names: string | readonly string[],
+    fractions: readonly number[],
+    relativeError = 0,
+    options?: ActionOptions,
+  ): Promise<number[] | number[][]> {
+    const isError = typeof relativeError === 'number' && relativeError >= 0
+    checkArgument(isError, 'approxQuantile', 'a relative error from 0 on', relativeError)
+    const step = summaries.quantiles(namesOf('approxQuantile', [names].flat()), fractions)
+    const found = await this.#value<(number[] | null)[]>('approxQuantile', step, options)
+    const lists = found.map(list => list ?? [])
+    return typeof names === 'string' ? lists[0]! : lists
+  }
+
+  /**
+   * Returns Pearson's correlation of two numeric columns, or NaN if one is constant. It skips the rows with a NULL in
+   * either, where PySpark counts 0. An action.
+   * @example
+   * const df = mesh.sql('select unnest([1, 3]) as x, unnest([10, 6]) as y').toDF()
+   * await df.corr('x', 'y') // → -1
+   */
+  async corr(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<number> {
+    namesOf('corr', [a, b])
+    return (
+      (await this.#value<number | null>('corr', summaries.pairStatistic('corr', 'corr', a, b), options)) ??
+      NaN
+    )
+  }
+
+  /**
+   * Returns the sample covariance of two numeric columns, or 0 for fewer than two rows. It skips the rows with a NULL
+   * in either, where PySpark counts 0. An action.
+   * @example
+   * const df = mesh.sql('select unnest([1, 3]) as x, unnest([10, 6]) as y').toDF()
+   * await df.cov('x', 'y') // → -4
+   */
+  async cov(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<number> {
+    namesOf('cov', [a, b])
+    return (
+      (await this.#value<number | null>(
+        'cov',
+        summaries.pairStatistic('cov', 'covar_samp', a, b),
+        options,
+      )) ?? 0
+    )
+  }
+
+  /**
+   * Counts the rows for each pair of values. The result has a row for each value of `a`, as text in the column `a_b`,
+   * and a column for each of at most 1,000 values of `b`. NULL is `null` in both. An action, because the values decide
+   * the columns. It shuffles and caches only the counts.
+   * @example
+   * const sales = mesh.parallelize([{ shop: 'Oslo', item: 'tea' }, { shop: 'Rome', item: 'cup' }], 1).toDF()
+   * const counts = await sales.crosstab('shop', 'item')
+   * await counts.orderBy('shop_item').first() // → { shop_item: 'Oslo', cup: 0, tea: 1 }
+   */
+  async crosstab(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<DataFrame> {
+    namesOf('crosstab', [a, b])
+    const max = summaries.CROSSTAB_COLUMNS_MAX
+    const counts = this.#then<{ column: string }>('crosstab', summaries.pairCounts(a, b)).cache()
+    const found = await counts
+      .select('column')
+      .distinct()
+      .take(max + 1, { name: 'crosstab', ...options })
+    if (found.length > max) {
+      counts.unpersist()
+      throw sqlInvalid(
+        `crosstab() makes at most ${max} columns, but "${b}" has more values: count with groupBy() on both columns`,
+      )
+    }
+    return counts.#then(
+      'crosstab',
+      summaries.crosstab(
+        `${a}_${b}`,
+        found.map(({ column }) => column),
+      ),
+    )
   }
 
   /**
@@ -499,6 +684,18 @@ export class DataFrame<
     return partsOf(this).context.environment.onWarning
   }
 
+  /** The same rows, which every query finds again. */
+  #repeatable(method: string): DataFrame<Row> {
+    const same = this.#then<Row>(method, { op: 'derived', expand: () => [] })
+    makeRepeatable(partsOf(same).context, partsOf(same).step)
+    return same
+  }
+
+  /** Runs a step that gives one row with the column `value`. */
+  async #value<Value>(method: string, operation: Operation, options?: ActionOptions): Promise<Value> {
+    return (await this.#then<{ value: Value }>(method, operation).first({ name: method, ...options })).value
+  }
+
   #then<Next extends object>(method: string, operation: Operation, ...others: unknown[]): DataFrame<Next> {
     const { context, step } = partsOf(this)
     const inputs = others.map(other => {
@@ -512,6 +709,9 @@ export class DataFrame<
   }
 }
 
+useCallerStacks(DataFrame.prototype)
+for (const [name, at] of Object.entries({ approxQuantile: 3, corr: 2, cov: 2, crosstab: 2 }))
+  checkArguments(DataFrame.prototype, name, given => mistakeOfCall(given, [[at, ACTION]]))
 checkArgumentCounts<DataFrame>(DataFrame.prototype, {
   0: ['distinct'],
   1: [
@@ -526,61 +726,7 @@ checkArgumentCounts<DataFrame>(DataFrame.prototype, {
     'where',
     'withColumns',
   ],
-  2: ['explode', 'mapColumns', 'sample', 'unionByName'],
-  3: ['join'],
+  2: ['explode', 'mapColumns', 'randomSplit', 'sample', 'unionByName'],
+  3: ['join', 'sampleBy'],
   4: ['unpivot'],
 })
-
-function namesOf(method: string, given: readonly unknown[]): string[] {
-  const names = given.filter(name => typeof name === 'string')
-  checkArgument(
-    names.length > 0 && names.length === given.length,
-    method,
-    `names of columns, such as 'id'`,
-    given,
-  )
-  return names
-}
-
-function pivotValues(given: readonly derived.PivotValue[]): derived.PivotValue[] {
-  const isValid = Array.isArray(given) && given.length > 0 && given.every(value => Object(value) !== value)
-  checkArgument(
-    isValid,
-    'pivot',
-    "a column and a list of its texts, numbers or booleans, such as ('kind', ['buy', 'view'])",
-    given,
-  )
-  return [...given]
-}
-
-function isRecord(value: unknown): boolean {
-  return Object.prototype.toString.call(value) === '[object Object]' && !(value instanceof Expr)
-}
-
-function namedNodes(
-  method: string,
-  callback: (columns: never) => NamedColumns,
-  warn: Warn,
-  perColumn?: (...given: never[]) => unknown,
-): NamedNodes {
-  const named = evaluate(method, callback, warn, perColumn)
-  checkArgument(
-    isRecord(named),
-    method,
-    'a callback that returns named columns, such as e => ({ id: e.id })',
-    named,
-  )
-  return Object.entries(named).map(([name, column]) => [name, expressionOf(method, column)])
-}
-
-function conditionOf(method: string, callback: (...sides: never[]) => Condition, warn: Warn): ExpressionNode {
-  return expressionOf(method, evaluate(method, callback, warn))
-}
-
-/** A plain value is refused, because `e.a === 5` and `!e.a` give one. */
-function expressionOf(method: string, column: unknown): ExpressionNode {
-  const node = nodeOf(column)
-  const expected = 'column expressions, such as e.a.eq(5), e.a.not() or lit(5)'
-  checkArgument(column instanceof Expr, method, expected, column)
-  return node
-}

@@ -16,6 +16,7 @@ import { withoutLine } from '../parser/source-text.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import { withFrameColumns, withNumbersAsText } from '../query/frame-columns.ts'
+import { Pins } from '../query/pins.ts'
 import type { BoundQuery } from '../query/query-run.ts'
 import type { SavedFormat } from '../query/saving/saved-formats.ts'
 import type { QueryOptions } from '../query/sql-options.ts'
@@ -28,6 +29,8 @@ import type { TextSources } from '../sources/text-sources.ts'
 /** The query behind a source of a DataFrame, and its kept rows if the source comes from `cache()`. */
 export interface Origin {
   query(options: ActionContext['options']): Promise<SqlQuery>
+  /** Keeps the query, and any result that it has stored, for as long as the source is reachable. */
+  hold(): void
   cached: (TableSource & { release(): void }) | undefined
 }
 
@@ -38,6 +41,8 @@ interface FrameSpec {
   context: QueryContext
   options: QueryOptions
   keepsOrder: boolean
+  /** Other queries read a stored copy of its rows, even if it seems deterministic. */
+  isAlwaysStored?: boolean
   origins: WeakMap<FrameSource, Origin>
 }
 
@@ -80,6 +85,23 @@ export async function frameQuery(step: FrameStep, spec: FrameSpec, action: Actio
   const isVolatile = (udf: UdfDefinition): boolean =>
     volatilities.getOrInsertComputed(udf, () => isVolatileUdf(udf, spec.context.environment))
   return new FrameQuery(step, { ...spec, options, sources, names, isZoned, isVolatile })
+}
+
+/** Whether every query that computes a step provably gets the same rows. Each query reads the clock anew. */
+export async function isRepeatable(
+  step: FrameStep,
+  spec: FrameSpec,
+  action: ActionContext,
+): Promise<boolean> {
+  const pins = new Pins()
+  const query = await frameQuery(step, { ...spec, context: { ...spec.context, pins } }, action)
+  const isDeterministic = await query.inspect(action, bound => bound.isDeterministic())
+  const read = await Promise.all(
+    sourcesOf(step).map(source => spec.origins.get(source)!.query(action.options)),
+  )
+  // A udf that seems deterministic may still call a package that is not, or capture other values later.
+  const callsUdf = [query, ...read].some(each => each.spec.settings.functions !== undefined && !each.isStored)
+  return isDeterministic && pins.clocks.size === 0 && !callsUdf
 }
 
 function sharedOptions(queries: readonly SqlQuery[]): QueryOptions {
@@ -201,6 +223,7 @@ class FrameQuery extends SqlQuery {
       return await super.bind(action, query => {
         isBound = true
         const marked = withFrameColumns(query, { numbers, instants, empty, implicit })
+        if (this.#resolved.isAlwaysStored) marked.isDeterministic = async () => false
         return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
       })
     } catch (error) {

@@ -1,7 +1,7 @@
 /** The parts of the SQL engine that the API loads lazily, on the first query. */
 export { writablePath } from '../sources/catalog/catalog.ts'
 export { visibleNames } from '../sources/catalog/listing.ts'
-export { frameQuery, type Origin } from './frame-query.ts'
+export { frameQuery, isRepeatable, type Origin } from './frame-query.ts'
 export { preview, type Preview } from './preview.ts'
 export type { SavedFormat } from '../query/saving/saved-formats.ts'
 export type { TableSource } from '../sources/table-source.ts'

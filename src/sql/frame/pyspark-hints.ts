@@ -15,7 +15,6 @@ const REMEDIES = {
     sort: "df.orderBy('n') or df.orderBy(e => e.n.desc())",
     groupby: "df.groupBy('name')",
     melt: "df.unpivot(['name'], ['n'], 'variable', 'value')",
-    summary: 'df.describe()',
     persist: 'df.cache()',
     'repartition coalesce': 'df.rdd.repartition(4) or df.rdd.coalesce(1)',
     head: 'await df.first() or await df.take(5)',
@@ -26,7 +25,6 @@ const REMEDIES = {
     'createOrReplaceTempView createTempView': "mesh.registerTable('view', df)",
   },
   groups: {
-    count: 'groups.agg(() => ({ count: count() }))',
     sum: 'groups.agg(e => ({ total: e.n.sum() }))',
     'avg mean': 'groups.agg(e => ({ mean: e.n.avg() }))',
     min: 'groups.agg(e => ({ least: e.n.min() }))',

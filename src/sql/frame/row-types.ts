@@ -129,8 +129,17 @@ type EachFilled<Row, Values> = Row extends unknown
 
 /** A column keeps its type, but a union of literals gains one. An optional value may leave the NULLs. */
 type FilledValue<Own, Value> =
-  | Own
+  | (Own extends bigint ? FilledBigint<Own, Value> : Own)
   | Stored<[Own] extends [never] ? Widened<Value> : Extract<Value, string | boolean | undefined>>
+
+/** A fraction turns bigints into numbers. Only a literal shows whether it is one. */
+type FilledBigint<Own, Value> = Value extends number
+  ? number extends Value
+    ? Own | number
+    : `${Value}` extends `${bigint}`
+      ? Own
+      : number
+  : Own
 
 /** A column has one SQL type. So a result of several kinds, such as `string | number`, has each column's own kind. */
 type OwnKind<Value, Own, All, Whole = Value> =

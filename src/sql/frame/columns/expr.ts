@@ -14,9 +14,11 @@ import { CONCATENATION_METHODS } from '../methods/concatenation.ts'
 import { CONDITION_METHODS } from '../methods/conditions.ts'
 import { JSON_METHODS } from '../methods/json.ts'
 import { filterNode, LIST_METHODS, mapNode } from '../methods/lists.ts'
+import { MATH_METHODS } from '../methods/mathematics.ts'
 import type { Method } from '../methods/method.ts'
 import { NESTED_METHODS } from '../methods/nested.ts'
 import { callNode, nodeOf, NODES, nodeText } from '../methods/nodes.ts'
+import { STATISTIC_METHODS } from '../methods/statistics.ts'
 import { TEXT_METHODS } from '../methods/text.ts'
 import { TIME_METHODS, type TimeUnit } from '../methods/time.ts'
 import { withHints } from '../pyspark-hints.ts'
@@ -310,6 +312,118 @@ export interface Expr<out T> {
    * await df.select(e => ({ n: e.n.pow(10) })).first() // → { n: 1024 }
    */
   pow<A extends Numeric, B extends Num>(this: Expr<A>, exponent: B): Of<number, A, B>
+  /**
+   * Raises e to this power.
+   * @example
+   * const df = mesh.sql(`select 0 as n`).toDF()
+   * await df.select(e => ({ n: e.n.exp() })).first() // → { n: 1 }
+   */
+  exp<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The natural logarithm, or NULL of zero and below.
+   * @example
+   * const df = mesh.sql(`select 1 as n`).toDF()
+   * await df.select(e => ({ n: e.n.log() })).first() // → { n: 0 }
+   */
+  log<A extends Numeric>(this: Expr<A>): Expr<number | null>
+  /**
+   * The logarithm to the base 2, or NULL of zero and below.
+   * @example
+   * const df = mesh.sql(`select 8 as n`).toDF()
+   * await df.select(e => ({ n: e.n.log2() })).first() // → { n: 3 }
+   */
+  log2<A extends Numeric>(this: Expr<A>): Expr<number | null>
+  /**
+   * The logarithm to the base 10, or NULL of zero and below.
+   * @example
+   * const df = mesh.sql(`select 100 as n`).toDF()
+   * await df.select(e => ({ n: e.n.log10() })).first() // → { n: 2 }
+   */
+  log10<A extends Numeric>(this: Expr<A>): Expr<number | null>
+  /**
+   * The natural logarithm of this value plus 1, or NULL of -1 and below.
+   * @example
+   * const df = mesh.sql(`select 0 as n`).toDF()
+   * await df.select(e => ({ n: e.n.log1p() })).first() // → { n: 0 }
+   */
+  log1p<A extends Numeric>(this: Expr<A>): Expr<number | null>
+  /**
+   * -1, 0 or 1 for a negative value, zero or a positive one.
+   * @example
+   * const df = mesh.sql(`select -7 as n`).toDF()
+   * await df.select(e => ({ n: e.n.sign() })).first() // → { n: -1 }
+   */
+  sign<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The sine of an angle in radians.
+   * @example
+   * const df = mesh.sql(`select 90 as n`).toDF()
+   * await df.select(e => ({ n: e.n.radians().sin() })).first() // → { n: 1 }
+   */
+  sin<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The cosine of an angle in radians.
+   * @example
+   * const df = mesh.sql(`select 0 as n`).toDF()
+   * await df.select(e => ({ n: e.n.cos() })).first() // → { n: 1 }
+   */
+  cos<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The tangent of an angle in radians.
+   * @example
+   * const df = mesh.sql(`select 0 as n`).toDF()
+   * await df.select(e => ({ n: e.n.tan() })).first() // → { n: 0 }
+   */
+  tan<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The arcsine in radians, or NaN outside -1 to 1.
+   * @example
+   * const df = mesh.sql(`select 1 as n`).toDF()
+   * await df.select(e => ({ n: e.n.asin().degrees() })).first() // → { n: 90 }
+   */
+  asin<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The arccosine in radians, or NaN outside -1 to 1.
+   * @example
+   * const df = mesh.sql(`select 1 as n`).toDF()
+   * await df.select(e => ({ n: e.n.acos() })).first() // → { n: 0 }
+   */
+  acos<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The arctangent in radians.
+   * @example
+   * const df = mesh.sql(`select 1 as n`).toDF()
+   * await df.select(e => ({ n: e.n.atan().degrees() })).first() // → { n: 45 }
+   */
+  atan<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * The angle in radians of the point whose y is this value.
+   * @example
+   * const df = mesh.sql(`select -1 as x, 1 as y`).toDF()
+   * await df.select(e => ({ angle: e.y.atan2(e.x).degrees() })).first() // → { angle: 135 }
+   */
+  atan2<A extends Numeric, B extends Num>(this: Expr<A>, x: B): Of<number, A, B>
+  /**
+   * Converts degrees to radians.
+   * @example
+   * const df = mesh.sql(`select 180 as n`).toDF()
+   * await df.select(e => ({ n: e.n.radians() })).first() // → { n: 3.141592653589793 }
+   */
+  radians<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * Converts radians to degrees.
+   * @example
+   * const df = mesh.sql(`select pi() as n`).toDF()
+   * await df.select(e => ({ n: e.n.degrees() })).first() // → { n: 180 }
+   */
+  degrees<A extends Numeric>(this: Expr<A>): Of<number, A>
+  /**
+   * Is NaN. It is false for NULL.
+   * @example
+   * const df = mesh.sql(`select -1 as n`).toDF()
+   * await df.select(e => ({ failed: e.n.sqrt().isNaN() })).first() // → { failed: true }
+   */
+  isNaN(this: Expr<Numeric>): Expr<boolean>
 
   /**
    * In upper case.
@@ -514,6 +628,55 @@ export interface Expr<out T> {
    */
   dayOfWeek<A extends Time>(this: Expr<A>): Of<number, A>
   /**
+   * The minute of the hour, from 0 to 59.
+   * @example
+   * const df = mesh.sql(`select timestamp '2024-01-31 17:45:30.9' as sold`).toDF()
+   * await df.select(e => ({ minute: e.sold.minute() })).first() // → { minute: 45 }
+   */
+  minute<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
+   * The whole seconds of the minute, from 0 to 59.
+   * @example
+   * const df = mesh.sql(`select timestamp '2024-01-31 17:45:30.9' as sold`).toDF()
+   * await df.select(e => ({ second: e.sold.second() })).first() // → { second: 30 }
+   */
+  second<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
+   * The quarter of the year, from 1 to 4.
+   * @example
+   * const df = mesh.sql(`select date '2024-02-10' as sold`).toDF()
+   * await df.select(e => ({ quarter: e.sold.quarter() })).first() // → { quarter: 1 }
+   */
+  quarter<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
+   * The day of the year, from 1.
+   * @example
+   * const df = mesh.sql(`select date '2024-02-10' as sold`).toDF()
+   * await df.select(e => ({ day: e.sold.dayOfYear() })).first() // → { day: 41 }
+   */
+  dayOfYear<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
+   * The week by ISO 8601, from 1 to 53. Weeks start on Monday, and the first one has January 4.
+   * @example
+   * const df = mesh.sql(`select date '2024-02-10' as sold`).toDF()
+   * await df.select(e => ({ week: e.sold.weekOfYear() })).first() // → { week: 6 }
+   */
+  weekOfYear<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
+   * The last day of the month, as a DATE.
+   * @example
+   * const df = mesh.sql(`select date '2024-02-10' as sold`).toDF()
+   * await df.select(e => ({ due: e.sold.lastDay() })).first() // → { due: 2024-02-29T00:00:00.000Z }
+   */
+  lastDay<A extends Time>(this: Expr<A>): Of<Date, A>
+  /**
+   * The whole seconds since 1970 in UTC. A date or a wall-clock time is taken to be in the query's time zone.
+   * @example
+   * const df = mesh.sql(`select timestamptz '1970-01-01 00:01:30Z' as sold`).toDF()
+   * await df.select(e => ({ seconds: e.sold.unixTimestamp() })).first() // → { seconds: 90 }
+   */
+  unixTimestamp<A extends Time>(this: Expr<A>): Of<number, A>
+  /**
    * The start of the year, month or other unit. Weeks start on Monday. A DATE stays a DATE. When clocks go back, the two
    * equal hours stay apart.
    * @example
@@ -522,14 +685,14 @@ export interface Expr<out T> {
    */
   truncate<A extends Time>(this: Expr<A>, unit: TimeUnit): Of<Date, A>
   /**
-   * Adds calendar days.
+   * Adds a whole number of calendar days.
    * @example
    * const df = mesh.sql(`select date '2024-01-31' as sold`).toDF()
    * await df.select(e => ({ due: e.sold.addDays(14) })).first() // → { due: 2024-02-14T00:00:00.000Z }
    */
   addDays<A extends Time, B extends Num>(this: Expr<A>, days: B): Of<Date, A, B>
   /**
-   * Adds months. A day that the new month lacks becomes its last.
+   * Adds a whole number of months. A day that the new month lacks becomes its last.
    * @example
    * const df = mesh.sql(`select date '2024-01-31' as sold`).toDF()
    * await df.select(e => ({ due: e.sold.addMonths(1) })).first() // → { due: 2024-02-29T00:00:00.000Z }
@@ -681,6 +844,13 @@ export interface Expr<out T> {
    */
   avg(this: Expr<Numeric>): Expr<number | null>
   /**
+   * The same as `avg`.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 1, 4, null]) as n`).toDF()
+   * await df.agg(e => ({ mean: e.n.mean() })).first() // → { mean: 2 }
+   */
+  mean(this: Expr<Numeric>): Expr<number | null>
+  /**
    * The least value.
    * @example
    * const df = mesh.sql(`select unnest([1, 1, 4, null]) as n`).toDF()
@@ -709,6 +879,20 @@ export interface Expr<out T> {
    */
   countDistinct(): Expr<number>
   /**
+   * An estimate of `countDistinct`, usually within a few percent, which shuffles no values.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 1, 4, null]) as n`).toDF()
+   * await df.agg(e => ({ values: e.n.approxCountDistinct() })).first() // → { values: 2 }
+   */
+  approxCountDistinct(): Expr<number>
+  /**
+   * The number of rows for which this condition is true.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 1, 4, null]) as n`).toDF()
+   * await df.agg(e => ({ small: e.n.lt(2).countIf() })).first() // → { small: 2 }
+   */
+  countIf(this: Expr<Bool>): Expr<number>
+  /**
    * The exact median.
    * @example
    * const df = mesh.sql(`select unnest([1, 1, 4, null]) as n`).toDF()
@@ -730,6 +914,90 @@ export interface Expr<out T> {
    */
   stddev(this: Expr<Numeric>): Expr<number | null>
   /**
+   * The standard deviation of a population.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 5]) as n`).toDF()
+   * await df.agg(e => ({ spread: e.n.stddevPop() })).first() // → { spread: 2 }
+   */
+  stddevPop(this: Expr<Numeric>): Expr<number | null>
+  /**
+   * The sample variance, which needs two values.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 5]) as n`).toDF()
+   * await df.agg(e => ({ variance: e.n.variance() })).first() // → { variance: 8 }
+   */
+  variance(this: Expr<Numeric>): Expr<number | null>
+  /**
+   * The variance of a population.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 5]) as n`).toDF()
+   * await df.agg(e => ({ variance: e.n.varPop() })).first() // → { variance: 4 }
+   */
+  varPop(this: Expr<Numeric>): Expr<number | null>
+  /**
+   * The skewness of a population, as in Spark, or NULL if all values are equal. SQL's `skewness` is that of a sample.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 2, 3, 4, 10]) as n`).toDF()
+   * await df.agg(e => ({ skew: e.n.skewness().round(2) })).first() // → { skew: 1.14 }
+   */
+  skewness(this: Expr<Numeric>): Expr<number | null>
+  /**
+   * The excess kurtosis of a population, as in Spark, or NULL if all values are equal. In SQL it is `kurtosis_pop`.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 2, 3, 4, 10]) as n`).toDF()
+   * await df.agg(e => ({ tails: e.n.kurtosis().round(2) })).first() // → { tails: -0.21 }
+   */
+  kurtosis(this: Expr<Numeric>): Expr<number | null>
+  /**
+   * Pearson's correlation, or NULL if a column is constant. Like the covariances, it skips the rows with a NULL in either.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 3]) as x, unnest([10, 6]) as y`).toDF()
+   * await df.agg(e => ({ r: e.x.corr(e.y) })).first() // → { r: -1 }
+   */
+  corr(this: Expr<Numeric>, other: Typed<Numeric>): Expr<number | null>
+  /**
+   * The sample covariance, which needs two rows.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 3]) as x, unnest([10, 6]) as y`).toDF()
+   * await df.agg(e => ({ covariance: e.x.covarSamp(e.y) })).first() // → { covariance: -4 }
+   */
+  covarSamp(this: Expr<Numeric>, other: Typed<Numeric>): Expr<number | null>
+  /**
+   * The covariance of a population.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 3]) as x, unnest([10, 6]) as y`).toDF()
+   * await df.agg(e => ({ covariance: e.x.covarPop(e.y) })).first() // → { covariance: -2 }
+   */
+  covarPop(this: Expr<Numeric>, other: Typed<Numeric>): Expr<number | null>
+  /**
+   * The least value that this fraction of the values do not exceed. It is exact, and unlike `quantile` does not interpolate.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 2, 3, 4]) as n`).toDF()
+   * await df.agg(e => ({ middle: e.n.approxPercentile(0.5) })).first() // → { middle: 2 }
+   */
+  approxPercentile<A extends Numeric | Time>(this: Expr<A>, fraction: number): Expr<A | null>
+  /**
+   * The most frequent value, or any of several.
+   * @example
+   * const df = mesh.sql(`select unnest([1, 4, 4]) as n`).toDF()
+   * await df.agg(e => ({ usual: e.n.mode() })).first() // → { usual: 4 }
+   */
+  mode(): Expr<T | null>
+  /**
+   * The value of the row with the least key, or of any such row. It skips the rows whose key is NULL.
+   * @example
+   * const df = mesh.sql(`select unnest(['tea', 'cup']) as item, unnest([250, 900]) as cents`).toDF()
+   * await df.agg(e => ({ item: e.item.minBy(e.cents) })).first() // → { item: 'tea' }
+   */
+  minBy(key: Typed<unknown>): Expr<T | null>
+  /**
+   * The value of the row with the greatest key, or of any such row. It skips the rows whose key is NULL.
+   * @example
+   * const df = mesh.sql(`select unnest(['tea', 'cup']) as item, unnest([250, 900]) as cents`).toDF()
+   * await df.agg(e => ({ item: e.item.maxBy(e.cents) })).first() // → { item: 'cup' }
+   */
+  maxBy(key: Typed<unknown>): Expr<T | null>
+  /**
    * The value of the first row, by default even if it is NULL. Without an earlier `orderBy`, that is any row.
    * @example
    * const df = mesh.sql(`select unnest([2, null, 1]) as n`).toDF().orderBy('n')
@@ -745,9 +1013,12 @@ export interface Expr<out T> {
   last(options?: PositionOptions): Expr<T | null>
   /**
    * The values that are not NULL, in the order of an earlier `orderBy`. The list is empty if there are none.
+   * To keep several columns together, as for a udf, collect one struct: two lists would misalign at NULLs.
    * @example
-   * const df = mesh.sql(`select unnest([2, null, 1]) as n`).toDF().orderBy('n')
-   * await df.agg(e => ({ all: e.n.collectList() })).first() // → { all: [ 1, 2 ] }
+   * const df = mesh.sql(`select unnest([2, 1]) as x, unnest([5, null]) as y`).toDF().orderBy('x')
+   * await df.agg(e => ({ xs: e.x.collectList(), ys: e.y.collectList() })).first() // → { xs: [ 1, 2 ], ys: [ 5 ] }
+   * const { points } = await df.agg(e => ({ points: struct({ x: e.x, y: e.y }).collectList() })).first()
+   * points // → [ { x: 1, y: null }, { x: 2, y: 5 } ]
    */
   collectList<A>(this: Expr<A>): Expr<NonNullable<A>[]>
   /**
@@ -795,6 +1066,7 @@ export type WindowFunction<T> = Pick<Expr<T>, 'over'>
 const METHODS: Record<Exclude<keyof Expr<unknown>, symbol | '~type' | 'over' | 'asc' | 'desc'>, Method> = {
   ...CONDITION_METHODS,
   ...ARITHMETIC_METHODS,
+  ...MATH_METHODS,
   ...TEXT_METHODS,
   ...TIME_METHODS,
   ...JSON_METHODS,
@@ -804,6 +1076,7 @@ const METHODS: Record<Exclude<keyof Expr<unknown>, symbol | '~type' | 'over' | '
   ...LIST_METHODS,
   ...CONCATENATION_METHODS,
   ...AGGREGATE_METHODS,
+  ...STATISTIC_METHODS,
   map: (name, list, callback) => mapNode(applyToElement(name, list, callback, node => new Expr(node))),
   filter: (name, list, callback) => filterNode(applyToElement(name, list, callback, node => new Expr(node))),
 }
@@ -818,6 +1091,7 @@ for (const [name, method] of Object.entries(METHODS))
 checkArgumentCounts<Expr<unknown>>(Expr.prototype, {
   0: ['asc', 'desc'],
   1: [
+    'approxPercentile',
     'at',
     'cast',
     'field',

@@ -4,6 +4,7 @@ import { checkArgument } from '../methods/arguments.ts'
 import { typeArgument } from '../methods/casts.ts'
 import { caseNode, choiceNode } from '../methods/choices.ts'
 import { concatNode, concatWsNode } from '../methods/concatenation.ts'
+import { sequenceNode } from '../methods/lists.ts'
 import { arrayNode, structNode } from '../methods/nested.ts'
 import { nodeOf } from '../methods/nodes.ts'
 import { templateNode } from '../methods/template.ts'
@@ -11,10 +12,11 @@ import type { SqlTypeValue } from '../sql-type.ts'
 import { keyword } from '../tree/sql.ts'
 import { Expr, type WindowFunction } from './expr.ts'
 import type { Alternative, Argument, Base, Coalesced, Common, Constant } from './value-types.ts'
-import type { ItemOf, Operand, Strict, ValueOf } from './value-types.ts'
+import type { Arithmetic, ItemOf, Numeric, Operand, Strict, Typed, ValueOf } from './value-types.ts'
 
 type Condition = Operand<boolean | null>
 type List = Operand<readonly unknown[] | null>
+type End = Operand<Numeric> | Typed<Date | null>
 type Others<A> = Alternative<ValueOf<A>>[]
 type OneOf<O> = Common<ValueOf<O>>
 type Struct<Fields> = { [Name in keyof Fields]: OneOf<Fields[Name]> }
@@ -139,6 +141,28 @@ export function array<A extends Argument, B extends Others<A>>(a: A, ...b: B): E
   return new Expr(arrayNode([a, ...b]))
 }
 
+/** The elements of `sequence`. As in arithmetic, they are bigints only if both ends are. */
+type Step<A, B> = [ValueOf<A>] extends [Date | null]
+  ? unknown extends ValueOf<A>
+    ? ValueOf<A>
+    : Date
+  : Arithmetic<ValueOf<A>, B>
+
+/**
+ * A list of whole numbers, or of dates, which includes `stop` if a step reaches it. `explode` turns it into rows.
+ * @param step A number of days for dates. By default 1, or -1 if `stop` is before `start`.
+ * @example
+ * const df = mesh.sql(`select 0 as opens, 2000 as closes`).toDF()
+ * await df.select(e => ({ slots: sequence(e.opens, e.closes, 900) })).first() // → { slots: [ 0, 900, 1800 ] }
+ */
+export function sequence<A extends End, B extends End, C extends Operand<Numeric> = number>(
+  start: A,
+  stop: B,
+  step?: C,
+): Expr<Strict<Step<A, B>[], never, A | B | C>> {
+  return new Expr(sequenceNode(step === undefined ? [start, stop] : [start, stop, step]))
+}
+
 /**
  * The position of a row in its window, from 1.
  * @example
@@ -173,7 +197,41 @@ export function denseRank(): WindowFunction<number> {
 }
 
 /**
- * Any expression of DuckDB's, cast to `type`: ``sql('DOUBLE')`ln(${e.x})` ``. Values are bound, and backslashes stay.
+ * The rank of a row as a fraction, from 0 for the first of its window to 1 for the last.
+ * @example
+ * const df = mesh.sql(`select unnest([5, 6, 7]) as n`).toDF().orderBy('n')
+ * const rows = await df.select(e => ({ place: percentRank().over({ orderBy: e.n }) })).collect()
+ * rows.map(row => row.place) // → [ 0, 0.5, 1 ]
+ */
+export function percentRank(): WindowFunction<number> {
+  return new Expr(countingNode('percentRank', keyword('percent_rank()'), 'needs-window', 'double'))
+}
+
+/**
+ * The fraction of its window's rows that come before a row or tie with it.
+ * @example
+ * const df = mesh.sql(`select unnest([5, 5, 6, 7]) as n`).toDF().orderBy('n')
+ * const rows = await df.select(e => ({ place: cumeDist().over({ orderBy: e.n }) })).collect()
+ * rows.map(row => row.place) // → [ 0.5, 0.5, 0.75, 1 ]
+ */
+export function cumeDist(): WindowFunction<number> {
+  return new Expr(countingNode('cumeDist', keyword('cume_dist()'), 'needs-window', 'double'))
+}
+
+/**
+ * The number of a row's bucket, from 1, if its window is cut into this many. The first buckets get any extra rows.
+ * @example
+ * const df = mesh.sql(`select unnest([5, 6, 7]) as n`).toDF().orderBy('n')
+ * const rows = await df.select(e => ({ place: ntile(2).over({ orderBy: e.n }) })).collect()
+ * rows.map(row => row.place) // → [ 1, 1, 2 ]
+ */
+export function ntile(buckets: number): WindowFunction<number> {
+  checkArgument(Number.isSafeInteger(buckets) && buckets > 0, 'ntile', 'a whole number from 1 on', buckets)
+  return new Expr(countingNode('ntile', keyword(`ntile(${buckets})`), 'needs-window'))
+}
+
+/**
+ * Any expression of DuckDB's, cast to `type`: ``sql('DOUBLE')`cbrt(${e.x})` ``. Values are bound, and backslashes stay.
  * @example
  * const df = mesh.sql(`select 8 as n`).toDF()
  * await df.select(e => ({ bits: sql('DOUBLE')`log(${2}, ${e.n})` })).first() // → { bits: 3 }

@@ -22,6 +22,13 @@ export function readerCounts(last: FrameStep): Map<FrameStep, number> {
   return counts
 }
 
+/** A copy of the steps, which later calls of `cache()` and `unpersist()` do not affect. */
+export function snapshotOf(last: FrameStep): FrameStep {
+  const copies = new Map(Array.from(readerCounts(last).keys(), step => [step, { ...step }]))
+  for (const copy of copies.values()) copy.inputs = copy.inputs.map(input => copies.get(input) ?? input)
+  return copies.get(last)!
+}
+
 /** The calls that a query computes, such as "where() at job.ts:12", each after its inputs. */
 export function callsOf(last: FrameStep): string[] {
   const unlistedReaders = readerCounts(last)

@@ -1,10 +1,9 @@
 import { asNested } from '../compiler/conversions.ts'
 import type { CallNode, RenderContext } from '../compiler/expression-tree.ts'
 import { averageOf, sumOf } from '../exact/totals.ts'
-import { reusing } from '../tree/lambdas.ts'
 import { orderClause } from '../tree/query.ts'
-import { isDecimal, type Shape } from '../tree/shape.ts'
-import { keyword, NOTHING, separated, sql, type Sql, type Term } from '../tree/sql.ts'
+import type { Shape } from '../tree/shape.ts'
+import { fieldOf, keyword, NOTHING, separated, sql, structOf, type Sql, type Term } from '../tree/sql.ts'
 import { checkArgument, checkCount, flagOption, integerArgument } from './arguments.ts'
 import { alternatives } from './choices.ts'
 import { constantLike } from './conditions.ts'
@@ -13,22 +12,27 @@ import { callNode, nodeOf, type CallTraits } from './nodes.ts'
 
 /** Aggregates and window functions. The context says which rows they see: a group, a window, or a cell of a pivot. */
 
-const ALWAYS_FINITE: readonly Shape[] = ['integer', 'bigint', 'null']
+const average = aggregate((value, context) => averageOf(value, call => overRows(call, context)))
 
 export const AGGREGATE_METHODS = {
   sum: aggregate((value, context) => sumOf(value, call => overRows(call, context))),
-  avg: aggregate((value, context) => averageOf(value, call => overRows(call, context))),
-  min: extreme('min'),
-  max: extreme('max'),
+  avg: average,
+  mean: average,
+  min: chosen('min'),
+  max: chosen('max'),
+  mode: chosen('mode'),
+  minBy: chosenBy('min'),
+  maxBy: chosenBy('max'),
   count: statistic('wide', value => sql`count(${value})`),
   countDistinct: statistic('wide', value => sql`count(DISTINCT ${value})`),
+  approxCountDistinct: statistic('wide', value => sql`approx_count_distinct(${value})`),
+  countIf: statistic('wide', value => sql`count(CASE WHEN ${value} THEN 1 END)`),
   // Between two decimals, DuckDB would drop the further digits.
   median: statistic('double', value => sql`median(CAST(${value} AS DOUBLE))`),
   quantile(name, self, share) {
     checkArgument(typeof share === 'number' && share >= 0 && share <= 1, name, 'a number from 0 to 1', share)
     return statistic('double', value => sql`quantile_cont(CAST(${value} AS DOUBLE), ${share})`)(name, self)
   },
-  stddev: aggregate(stddev),
   first: positional('first'),
   last: positional('last'),
   collectList: aggregate(collectList, { passesValues: true, followsOrder: true }),
@@ -38,24 +42,39 @@ export const AGGREGATE_METHODS = {
 } satisfies Methods
 
 /** A function without operands, such as `count(*)` or `rank()`. */
-export function countingNode(name: string, call: Sql, role: 'aggregate' | 'needs-window'): CallNode {
-  return callNode(name, [], (_, context) => ({ sql: overRows(call, context), shape: 'wide' }), { role })
+export function countingNode(
+  name: string,
+  call: Sql,
+  role: 'aggregate' | 'needs-window',
+  shape: Shape = 'wide',
+): CallNode {
+  return callNode(name, [], (_, context) => ({ sql: overRows(call, context), shape }), { role })
 }
 
 /** Adds the clauses FILTER and OVER to a call. @param condition Skips further rows. */
-function overRows(call: Sql, { filter, over = NOTHING }: RenderContext, condition?: Sql): Sql {
+export function overRows(call: Sql, { filter, over = NOTHING }: RenderContext, condition?: Sql): Sql {
   const conditions = [filter, condition].filter(each => each !== undefined)
   if (conditions.length === 0) return sql`${call}${over}`
   return sql`${call} FILTER (WHERE ${separated(conditions, ' AND ')})${over}`
 }
 
-function aggregate(render: (value: Term, context: RenderContext) => Term, traits: CallTraits = {}): Method {
-  return (name, self, ...others) => {
-    checkCount(name, 0, others)
-    return callNode(name, [nodeOf(self)], ([value], context) => render(value!, context), {
-      ...traits,
-      role: 'aggregate',
-    })
+/** @param otherCount The number of its operands after the expression itself. */
+export function aggregate(
+  render: (value: Term, context: RenderContext, ...others: Term[]) => Term,
+  traits: CallTraits = {},
+  otherCount = 0,
+): Method {
+  return (name, ...given) => {
+    checkCount(name, otherCount, given.slice(1))
+    return callNode(
+      name,
+      given.map(nodeOf),
+      ([value, ...others], context) => render(value!, context, ...others),
+      {
+        ...traits,
+        role: 'aggregate',
+      },
+    )
   }
 }
 
@@ -63,21 +82,21 @@ function statistic(shape: Shape, formula: Formula): Method {
   return aggregate((value, context) => ({ sql: overRows(formula(value), context), shape }))
 }
 
-function extreme(name: 'min' | 'max'): Method {
+/** An aggregate that returns one of its values. */
+function chosen(name: 'min' | 'max' | 'mode'): Method {
   return aggregate(
     (value, context) => ({ sql: overRows(sql`${keyword(name)}(${value})`, context), shape: value.shape }),
     { passesValues: true },
   )
 }
 
-/** DuckDB fails on NaN and infinities. They are counted as zeros, and a second aggregate then makes the result NaN. */
-function stddev(value: Term, context: RenderContext): Term {
-  const deviation = (of: Sql): Sql => overRows(sql`stddev_samp(${of})`, context)
-  if (ALWAYS_FINITE.includes(value.shape) || isDecimal(value.shape))
-    return { sql: deviation(value.sql), shape: 'double' }
-  const finite = reusing(value, x => sql`if(NOT isfinite(${x}), 0, ${x})`)
-  const zeroOrNan = overRows(sql`max(abs(${value} * 0))`, context)
-  return { sql: sql`(${deviation(finite)} + ${zeroOrNan})`, shape: 'double' }
+/** DuckDB would skip a row whose value is NULL, unless the value is in a struct. */
+function chosenBy(end: 'min' | 'max'): Method {
+  const render = (value: Term, context: RenderContext, key: Term): Term => {
+    const row = overRows(sql`${keyword(`arg_${end}`)}(${structOf([['value', value]])}, ${key})`, context)
+    return { sql: fieldOf(row, 'value'), shape: value.shape }
+  }
+  return aggregate(render, { passesValues: true }, 1)
 }
 
 function positional(end: 'first' | 'last'): Method {

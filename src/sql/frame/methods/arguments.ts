@@ -1,7 +1,11 @@
 import { inspect } from 'node:util'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { failure } from '../compiler/conversions.ts'
+import { reusing } from '../tree/lambdas.ts'
+import { isDecimal, isDouble } from '../tree/shape.ts'
+import { sql, type Term } from '../tree/sql.ts'
 
-/** Checks of the arguments that are no operands. Untyped DataFrames get no help from the compiler. */
+/** Checks of arguments. Untyped DataFrames get no help from the compiler. */
 
 export function checkArgument(
   isValid: boolean,
@@ -20,6 +24,22 @@ export function checkCount(method: string, count: number, given: readonly unknow
 export function integerArgument(method: string, given: unknown): number {
   checkArgument(typeof given === 'number' && Number.isSafeInteger(given), method, 'an integer', given)
   return given
+}
+
+/** An operand that counts something. A cast would round a fraction, so a constant is refused, and a row fails the query. */
+export function wholeNumber(method: string, operand: Term): Term {
+  const { shape, sql: node } = operand
+  if (!isDouble(shape) && !(isDecimal(shape) && shape.scale > 0)) return operand
+  if (node.kind === 'parameter') {
+    checkArgument(Number.isInteger(node.value), method, 'a whole number', node.value)
+    return operand
+  }
+  const reason = `is not what ${method}() takes, a whole number: apply round() or floor() first`
+  const checked = reusing(
+    operand,
+    x => sql`(CASE WHEN ${x} <> trunc(${x}) THEN ${failure(x, reason)} ELSE ${x} END)`,
+  )
+  return { sql: checked, shape: 'double' }
 }
 
 /** The value of a method's only option, which is false by default. */

@@ -1,13 +1,14 @@
-import { asNested } from '../compiler/conversions.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { asNested, failure } from '../compiler/conversions.ts'
 import { NO_LIST } from '../compiler/explode.ts'
 import type { CallNode, ElementNode, ExpressionNode } from '../compiler/expression-tree.ts'
 import { indexedLambda, lambda, reusing, withVariable, withVariables } from '../tree/lambdas.ts'
-import { isList, itemShape } from '../tree/shape.ts'
+import { isList, isNumber, isUntyped, itemShape } from '../tree/shape.ts'
 import { fieldOf, sql, structOf, type Sql, type SqlPart, type Term } from '../tree/sql.ts'
-import { flagOption } from './arguments.ts'
+import { flagOption, wholeNumber } from './arguments.ts'
 import { alternatives } from './choices.ts'
 import { method, type Method, type Methods } from './method.ts'
-import { callNode } from './nodes.ts'
+import { callNode, nodeOf } from './nodes.ts'
 
 export const LIST_METHODS = {
   sort(name, self, options) {
@@ -44,6 +45,38 @@ export function filterNode({ element, result }: ElementFunction): CallNode {
     const list = asList(given!)
     return { sql: sql`list_filter(${list}, lambda ${element.variable}: ${condition!})`, shape: list.shape }
   })
+}
+
+/** The whole numbers, or the days, from a start to a stop. Without a step, they count up or down by 1. */
+export function sequenceNode(operands: readonly unknown[]): CallNode {
+  return callNode('sequence', operands.map(nodeOf), ([start, stop, given]) => {
+    const ends = [start!, stop!].filter(({ shape }) => !isUntyped(shape))
+    const areDays = ends.length > 0 && ends.every(({ shape }) => shape === 'date')
+    if (!areDays && !ends.every(({ shape }) => isNumber(shape)))
+      throw sqlInvalid(
+        "sequence() takes two whole numbers or two dates: for times, use unixTimestamp() or cast('DATE')",
+      )
+    const integer = (term: Term): Sql => sql`CAST(${wholeNumber('sequence', term)} AS BIGINT)`
+    const end = areDays ? (term: Term): Sql => sql`CAST(${term} AS DATE)` : integer
+    const parts = { start: end(start!), stop: end(stop!), step: given ? integer(given) : sql`1` }
+    const list = withVariable(structOf(Object.entries(parts)), all => {
+      const from = fieldOf(all, 'start')
+      const to = fieldOf(all, 'stop')
+      const step = given ? stepTowards(from, to, fieldOf(all, 'step')) : sql`if(${from} <= ${to}, 1, -1)`
+      return sql`generate_series(${from}, ${to}, ${areDays ? sql`to_days(CAST(${step} AS INTEGER))` : step})`
+    })
+    if (areDays) return { sql: sql`CAST(${list} AS DATE[])`, shape: { item: 'date' } }
+    if (ends.every(({ shape }) => shape === 'bigint')) return { sql: list, shape: { item: 'bigint' } }
+    const toNumber = lambda(element => asNested({ sql: element, shape: 'wide' }))
+    return { sql: sql`list_transform(${list}, ${toNumber})`, shape: { item: 'double' } }
+  })
+}
+
+/** A step that cannot reach the stop fails the query, as in Spark. DuckDB would give an empty list. */
+function stepTowards(start: Sql, stop: Sql, step: Sql): Sql {
+  const isWrong = sql`(${start} < ${stop} AND ${step} <= 0) OR (${start} > ${stop} AND ${step} >= 0)`
+  const failed = failure(step, 'is a step of sequence() that does not lead from its start to its stop')
+  return sql`(CASE WHEN ${isWrong} THEN CAST(${failed} AS BIGINT) WHEN ${step} = 0 THEN 1 ELSE ${step} END)`
 }
 
 export function asList(value: Term): Term {

@@ -4,7 +4,7 @@ import type { CallNode } from '../compiler/expression-tree.ts'
 import { reusing } from '../tree/lambdas.ts'
 import { itemShape } from '../tree/shape.ts'
 import { fieldOf, NULL, separated, sql, structOf, type Term } from '../tree/sql.ts'
-import { checkArgument } from './arguments.ts'
+import { checkArgument, wholeNumber } from './arguments.ts'
 import { alternatives } from './choices.ts'
 import { method, type Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
@@ -24,7 +24,7 @@ function elementAt(container: Term, key: Term): Term {
   const shape = itemShape(container.shape)
   const isMap = typeof container.shape === 'object' && 'key' in container.shape
   if (isMap) return { sql: sql`map_extract_value(${container}, ${key})`, shape }
-  const position = reusing(key, index => sql`if(${index} < 0, ${index}, ${index} + 1)`)
+  const position = reusing(wholeNumber('at', key), index => sql`if(${index} < 0, ${index}, ${index} + 1)`)
   return { sql: sql`list_extract(${container}, CAST(${position} AS BIGINT))`, shape }
 }
 

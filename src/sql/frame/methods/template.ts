@@ -2,7 +2,7 @@ import type { DataType } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { isSign, tokensOf, type Token } from '../../parser/tokens.ts'
-import type { CallNode } from '../compiler/expression-tree.ts'
+import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'
 import type { Select } from '../tree/query.ts'
 import { castShape } from '../tree/shape.ts'
 import { composite, NOTHING, sql, typeName, type ColumnReference } from '../tree/sql.ts'
@@ -13,6 +13,8 @@ import { callNode, nodeOf } from './nodes.ts'
 /** Stands for an operand while the text is tokenized. */
 const PLACEHOLDER = '@'
 const RANDOM_FUNCTIONS = ['random', 'uuid', 'uuidv4', 'uuidv7', 'gen_random_uuid']
+/** These words begin a literal, as in `date '2026-03-01'`. */
+const LITERAL_TYPES = ['interval', 'date', 'time', 'timestamp', 'timestamptz']
 
 interface ParsedTemplate {
   /** Text, and the indexes of operands. */
@@ -28,7 +30,8 @@ export function templateNode(
   texts: readonly string[],
   operands: readonly unknown[],
 ): CallNode {
-  const { parts, names, calls } = parseTemplate(texts)
+  const nodes = operands.map(nodeOf)
+  const { parts, names, calls } = parseTemplate(texts, nodes)
   const drawsRandom = RANDOM_FUNCTIONS.some(name => calls.has(name))
   const render: CallNode['render'] = (terms, { sides, over = NOTHING }) => {
     const filled = composite(parts.map(part => (typeof part === 'string' ? part : terms[part]!.sql)))
@@ -40,14 +43,14 @@ export function templateNode(
     // The line break ends a comment in the template.
     return { sql: sql`CAST((${body}\n${over}) AS ${typeName(type)})`, shape: castShape(type) }
   }
-  return callNode('sql', operands.map(nodeOf), render, {
+  return callNode('sql', nodes, render, {
     isTemplate: true,
     templateCalls: calls,
     isCondition: type.kind === 'boolean',
   })
 }
 
-function parseTemplate(texts: readonly string[]): ParsedTemplate {
+function parseTemplate(texts: readonly string[], operands: readonly ExpressionNode[]): ParsedTemplate {
   const tokens = tokensOf(texts.join(PLACEHOLDER))
   for (const token of tokens) checkToken(token)
   const parts: ParsedTemplate['parts'] = [texts[0]!]
@@ -55,8 +58,13 @@ function parseTemplate(texts: readonly string[]): ParsedTemplate {
   for (const [operand, after] of texts.slice(1).entries()) {
     const token = tokens.find(({ start, end }) => start <= position && position < end)
     if (token?.kind === 'text' || token?.kind === 'name') throw quotedOperand(token)
+    const before = token && tokens[tokens.indexOf(token) - 1]
+    const type = before?.kind === 'word' ? folded(before.value) : ''
     // Without a token, the operand is in a comment.
-    parts.push(token === undefined ? PLACEHOLDER : operand, after)
+    if (token === undefined) parts.push(PLACEHOLDER, after)
+    else if (type === 'interval' && operands[operand]!.kind === 'call') parts.push('(', operand, ')', after)
+    else if (LITERAL_TYPES.includes(type)) throw operandOfLiteral(type)
+    else parts.push(operand, after)
     position += PLACEHOLDER.length + after.length
   }
   const words = tokens.filter(({ kind }) => kind === 'word' || kind === 'name')
@@ -83,6 +91,13 @@ function quotedOperand({ kind }: Token): Error {
       ? "remove the quotes, and join texts as in '%' || ${word} || '%'"
       : 'write ${e[name]} for a column'
   return sqlInvalid(`an sql template cannot have \${…} inside quotes: ${advice}`)
+}
+
+function operandOfLiteral(type: string): Error {
+  const advice = type === 'interval' ? 'to_minutes(${15}), to_days(${7}) or the like' : `\${value}::${type}`
+  return sqlInvalid(
+    `an sql template cannot have \${…} right after "${type}", which takes only a literal: write ${advice}`,
+  )
 }
 
 /** `COLUMNS(…)` may select any column. */

@@ -3,7 +3,7 @@ import { asText } from '../compiler/conversions.ts'
 import type { CallNode } from '../compiler/expression-tree.ts'
 import { reusing } from '../tree/lambdas.ts'
 import { keyword, parameter, sql, type Sql, type SqlPart, type Term } from '../tree/sql.ts'
-import { checkArgument, integerArgument } from './arguments.ts'
+import { checkArgument, integerArgument, wholeNumber } from './arguments.ts'
 import { condition } from './conditions.ts'
 import { returning, type Method, type Methods } from './method.ts'
 import { checkGroup, isPattern, parsePattern, replacementText } from './patterns.ts'
@@ -17,7 +17,10 @@ export const TEXT_METHODS = {
   length: returning('integer', value => sql`CAST(length(${value}) AS INTEGER)`),
   substring(name, self, start, length = LENGTH_MAX) {
     const isPlain = length === LENGTH_MAX || (typeof start === 'number' && start >= 0)
-    return returning('text', isPlain ? substring : clippedSubstring)(name, self, start, length)
+    const formula = isPlain ? substring : clippedSubstring
+    const checked = (text: Term, from: Term, count: Term): Sql =>
+      formula(text, wholeNumber(name, from), wholeNumber(name, count))
+    return returning('text', checked)(name, self, start, length)
   },
   padStart: padding('lpad'),
   padEnd: padding('rpad'),

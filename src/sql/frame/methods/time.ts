@@ -5,7 +5,7 @@ import { reusing, withVariable } from '../tree/lambdas.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { Shape } from '../tree/shape.ts'
 import { applied, keyword, parameter, quotedText, sql, type Sql, type Term } from '../tree/sql.ts'
-import { checkArgument, flagOption } from './arguments.ts'
+import { checkArgument, flagOption, wholeNumber } from './arguments.ts'
 import { method, returning, type Formula, type Method, type Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
 
@@ -23,7 +23,18 @@ export const TIME_METHODS = {
   month: part(time => sql`month(${time})`),
   day: part(time => sql`day(${time})`),
   hour: part(time => sql`hour(${time})`),
+  minute: part(time => sql`minute(${time})`),
+  second: part(time => sql`second(${time})`),
+  quarter: part(time => sql`quarter(${time})`),
   dayOfWeek: part(time => sql`dayofweek(${time}) + 1`),
+  dayOfYear: part(time => sql`dayofyear(${time})`),
+  weekOfYear: part(time => sql`weekofyear(${time})`),
+  lastDay: returning('date', time => sql`last_day(${asTime(time)})`),
+  // Outside UTC, the cast takes a date or a wall-clock time to be in the query's zone.
+  unixTimestamp: returning(
+    'wide',
+    time => sql`CAST(floor(epoch(CAST(${asTime(time)} AS TIMESTAMPTZ))) AS BIGINT)`,
+  ),
   truncate(name, self, given) {
     const unit = unitArgument(name, given)
     return callNode(name, [nodeOf(self)], ([time]) =>
@@ -105,9 +116,11 @@ function part(formula: Formula): Method {
 }
 
 function adding(interval: 'to_days' | 'to_months'): Method {
-  return method((time, count) =>
-    sameTypeAs(time, sql`(${asTime(time)} + ${keyword(interval)}(CAST(${count} AS INTEGER)))`),
-  )
+  return (name, ...given) =>
+    method((time, count) => {
+      const whole = sql`CAST(${wholeNumber(name, count)} AS INTEGER)`
+      return sameTypeAs(time, sql`(${asTime(time)} + ${keyword(interval)}(${whole}))`)
+    })(name, ...given)
 }
 
 function asDate(value: Term): Sql {

@@ -1,7 +1,7 @@
 import { fold } from './folds.ts'
 
 /**
- * Variances, covariances, correlations and regressions. Each task computes the count, means and central co-moments.
+ * Variances, higher moments, covariances and regressions. Each task computes the count, means and central co-moments.
  * These are merged pairwise (Chan, Golub and LeVeque), because raw sums of products suffer catastrophic cancellation.
  */
 
@@ -14,13 +14,15 @@ interface Split {
   merge: (state: string) => string
 }
 
+/** The mean of equal values must be that value, or a constant would get a variance from rounding. */
+function mean(it: string): string {
+  return `CASE WHEN min(${it}) = max(${it}) THEN min(${it}) ELSE favg(${it}) END`
+}
+
 /** @param result An expression over `m.n` and the products, such as `m.xy`. It is not evaluated without rows. */
 function split(values: Partial<Record<Axis, string>>, products: readonly Product[], result: string): Split {
   const n = `count(${values.x})`
   const axes = Object.entries(values)
-  // The mean of equal values must be that value, or a constant would get a variance from rounding.
-  const mean = (it: string): string =>
-    `CASE WHEN min(${it}) = max(${it}) THEN min(${it}) ELSE favg(${it}) END`
   const moment = (product: Product): string =>
     product === 'xy'
       ? `covar_pop(${values.x}, ${values.y})`
@@ -51,6 +53,40 @@ function over(...parts: Parameters<typeof split>): string {
 
 const ofOne = (result: string): string => over({ x: 'x::DOUBLE' }, ['xx'], result)
 
+/**
+ * Skewness and kurtosis, by Pébay's extension of that merge. A task's sums of cubes and fourth powers are recovered from
+ * its own skewness and kurtosis, which DuckDB computes around the mean, and which are NULL where those sums are zero.
+ * @param result An expression over `m.n` and the sums `m.m2`, `m.m3` and `m.m4`. It is NULL for equal values.
+ */
+function ofHigherMoments(result: string, hasFourth: boolean): string {
+  const x = 'x::DOUBLE'
+  const n = `count(${x})::DOUBLE`
+  const variance = `if(min(${x}) = max(${x}), 0, var_pop(${x}))`
+  const d = '(b.x - a.x)'
+  const all = '(a.n + b.n)'
+  const state = [
+    `n: ${n}`,
+    `x: ${mean(x)}`,
+    `m2: ${variance} * ${n}`,
+    `m3: coalesce(skewness(${x}), 0) * pow(${variance}, 1.5) * (${n} - 2) * sqrt(${n} / greatest(${n} - 1, 1))`,
+  ]
+  const sum = [
+    `n: ${all}`,
+    `x: a.x + ${d} * b.n / ${all}`,
+    `m2: a.m2 + b.m2 + pow(${d}, 2) * a.n * b.n / ${all}`,
+    `m3: a.m3 + b.m3 + pow(${d}, 3) * a.n * b.n * (a.n - b.n) / pow(${all}, 2) + 3 * ${d} * (a.n * b.m2 - b.n * a.m2) / ${all}`,
+  ]
+  if (hasFourth) {
+    state.push(`m4: coalesce(kurtosis_pop(${x}) + 3, 0) * pow(${variance}, 2) * ${n}`)
+    sum.push(
+      `m4: a.m4 + b.m4 + pow(${d}, 4) * a.n * b.n * (a.n * a.n - a.n * b.n + b.n * b.n) / pow(${all}, 3)` +
+        ` + 6 * pow(${d} / ${all}, 2) * (a.n * a.n * b.m2 + b.n * b.n * a.m2) + 4 * ${d} * (a.n * b.m3 - b.n * a.m3) / ${all}`,
+    )
+  }
+  const merged = fold(`CASE WHEN ${n} > 0 THEN {${state.join(', ')}} END`, `{${sum.join(', ')}}`)
+  return `list_transform([${merged}], lambda m: CASE WHEN m.m2 > 0 THEN ${result} END)[1]`
+}
+
 /** The dependent variable comes first. Rows count only if they have both. */
 const PAIR = {
   x: 'CASE WHEN x IS NOT NULL THEN y::DOUBLE END',
@@ -58,6 +94,7 @@ const PAIR = {
 }
 const NAN = `'nan'::DOUBLE`
 const CORRELATION = 'm.xy / m.n / (sqrt(m.xx / m.n) * sqrt(m.yy / m.n))'
+const KURTOSIS = '(m.n * m.m4 / m.m2 / m.m2 - 3)'
 const OF_SAMPLE = 'm.xx / nullif(m.n - 1, 0)'
 
 export function sampleDeviation(x: string): Split {
@@ -72,6 +109,12 @@ export const MOMENTS_OF_ONE = {
   stddev_samp: ofOne(`sqrt(${OF_SAMPLE})`),
   stddev_pop: ofOne('sqrt(m.xx / m.n)'),
   sem: ofOne('sqrt(m.xx) / m.n'),
+  skewness: ofHigherMoments('m.n * sqrt(m.n - 1) / nullif(m.n - 2, 0) * m.m3 / pow(m.m2, 1.5)', false),
+  kurtosis_pop: ofHigherMoments(KURTOSIS, true),
+  kurtosis: ofHigherMoments(
+    `((m.n + 1) * ${KURTOSIS} + 6) * (m.n - 1) / nullif((m.n - 2) * (m.n - 3), 0)`,
+    true,
+  ),
 }
 
 /** For zero variance, DuckDB returns NaN from some of these and NULL from others. */

@@ -15,7 +15,9 @@ test('fillNulls keeps the types of the columns', async () => {
   const filled = nulls.fillNulls({ id: 0, price: 0.5, sold: new Date(0), note: '' })
   expect(await filled.first()).toEqual({ id: 0n, price: 0.5, sold: new Date(0), note: '' })
   expect(await filled.columns()).toEqual(await nulls.columns())
-  await expect(nulls.fillNulls({ id: 0.5 }).first()).rejects.toThrow('needs an integer for column "id"')
+  expect(await nulls.fillNulls({ id: 0.5 }).first()).toMatchObject({ id: 0.5 })
+  const long = query('select 9007199254740993 as id').fillNulls({ id: 0.5 })
+  await expect(long.first()).rejects.toThrow('9007199254740993')
   await expect(query('select true ok').fillNulls({ ok: 0 }).first()).rejects.toThrow('type of column "ok"')
 })
 

@@ -34,10 +34,10 @@ test.each([
   [
     'frames',
     df,
-    `withColumn withColumnRenamed selectExpr union subtract fillna dropna drop_duplicates sort groupby melt summary
+    `withColumn withColumnRenamed selectExpr union subtract fillna dropna drop_duplicates sort groupby melt
      repartition head isEmpty toPandas printSchema createOrReplaceTempView persist`,
   ],
-  ['groups', groups, 'count sum mean min max'],
+  ['groups', groups, 'sum mean min max'],
   ['pivots', groups.pivot('n', [2]), 'sum'],
   [
     'columns',

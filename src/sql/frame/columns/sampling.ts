@@ -1,0 +1,128 @@
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { asText } from '../compiler/conversions.ts'
+import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
+import type { UnaryOperation } from '../compiler/step.ts'
+import { checkArgument } from '../methods/arguments.ts'
+import { constantLike } from '../methods/conditions.ts'
+import { callNode, nodeOf } from '../methods/nodes.ts'
+import { isFraction } from '../methods/statistics.ts'
+import { unusedName } from '../tree/query.ts'
+import { isNumber, valueShape } from '../tree/shape.ts'
+import { parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
+import { Expr } from './expr.ts'
+import { count, rowNumber, sql as template } from './functions.ts'
+
+/** The steps that select rows at random. */
+
+/** A row draws an integer below this. */
+const DRAWS = 2 ** 53
+
+/** The fraction to sample for each value: a Map, or an object whose keys are the values as text. */
+export type StratumFractions<Value> = ReadonlyMap<Value, number> | Readonly<Record<string, number>>
+
+/** Selects other rows each time that it runs. */
+export function randomSample(fraction: number): UnaryOperation {
+  return { op: 'where', condition: nodeOf(template('DOUBLE')`random()`.lt(fraction)) }
+}
+
+export function seededSample(fraction: number, seed: unknown): UnaryOperation {
+  return drawing(seedOf('sample', seed), draw => sql`(${draw} < ${boundOf(fraction)})`)
+}
+
+/** Each row draws the same number for all parts, and each part has its own range of them. */
+export function randomSplit(weights: readonly number[], givenSeed: unknown): UnaryOperation[] {
+  const areWeights = Array.isArray(weights) && weights.every(each => typeof each === 'number' && each >= 0)
+  let total = 0
+  const ends = areWeights ? weights.map(weight => (total += weight)) : []
+  const expected = 'a list of weights from 0 on that are not all 0, such as [0.8, 0.2]'
+  checkArgument(total > 0 && Number.isFinite(total), 'randomSplit', expected, weights)
+  const seed = seedOf('randomSplit', givenSeed)
+  const bounds = [0, ...ends.map(end => boundOf(end / total))]
+  return ends.map((_, at) =>
+    drawing(seed, draw => sql`(${draw} BETWEEN ${bounds[at]!} AND ${bounds[at + 1]! - 1})`),
+  )
+}
+
+export function sampleBy(name: string, fractions: StratumFractions<unknown>, seed: unknown): UnaryOperation {
+  const isObject = Object.prototype.toString.call(fractions) === '[object Object]'
+  const strata = isObject ? Object.entries(fractions) : fractions instanceof Map ? [...fractions] : undefined
+  const isValid = strata !== undefined && strata.every(([, fraction]) => isFraction(fraction))
+  const expected =
+    'a column and a fraction from 0 to 1 for each of its values, such as { late: 1, early: 0.1 }'
+  checkArgument(isValid, 'sampleBy', expected, fractions)
+  const isDrawn = (draw: Sql, [column, ...values]: readonly Term[]): Sql => {
+    const branches = values.map(
+      (value, at) => sql`WHEN ${isInStratum(name, column!, value)} THEN ${boundOf(strata[at]![1])}`,
+    )
+    const bound = strata.length === 0 ? 0 : sql`CASE ${separated(branches, ' ')} ELSE 0 END`
+    return sql`(${draw} < ${bound})`
+  }
+  return drawing(seedOf('sampleBy', seed), isDrawn, [
+    columnNode(name),
+    ...strata.map(([value]) => nodeOf(value)),
+  ])
+}
+
+/** The keys of an object are texts, also for a column of numbers or booleans. */
+function isInStratum(name: string, column: Term, value: Term): Sql {
+  const text = value.sql.kind === 'parameter' ? value.sql.value : undefined
+  if (typeof text !== 'string') return sql`${column} IS NOT DISTINCT FROM ${constantLike(column, value)}`
+  if (!isNumber(column.shape)) return sql`${asText(column)} = ${value}`
+  const number = /^-?\d+$/.test(text) ? BigInt(text) : Number(text)
+  if (String(number) !== text)
+    throw sqlInvalid(
+      `sampleBy() has a fraction for "${text}", but column "${name}" has numbers. For NULL, pass a Map with the key null`,
+    )
+  return sql`${column} = ${constantLike(column, { sql: parameter(number), shape: valueShape(number) })}`
+}
+
+function seedOf(method: string, seed: unknown = Math.floor(Math.random() * DRAWS)): number {
+  checkArgument(
+    typeof seed === 'number' && Number.isSafeInteger(seed),
+    method,
+    'an integer as its seed',
+    seed,
+  )
+  return seed
+}
+
+function boundOf(fraction: number): number {
+  return Math.round(fraction * DRAWS)
+}
+
+/**
+ * Selects rows by their hash, since their partitions and order depend on the mesh. Equal rows are numbered, so that each
+ * has a chance of its own. The hash includes the number of rows, or a sample of a sample would keep all or none of them.
+ * @param isDrawn Gets a row's number and the values of `operands`.
+ */
+function drawing(
+  seed: number,
+  isDrawn: (draw: Sql, operands: readonly Term[]) => Sql,
+  operands: readonly ExpressionNode[] = [],
+): UnaryOperation {
+  const hashOfRow = (values: readonly Term[]): Term => ({
+    sql: sql`hash(${separated(values)})`,
+    shape: 'bigint',
+  })
+  const condition = ([hash, copy, ...others]: readonly Term[]): Term => {
+    const seeded = sql`hash(xor(${hash!}, hash(${parameter(`seed ${seed}`)})))`
+    const draw = sql`(hash(xor(${seeded}, CAST(${copy!} AS UBIGINT))) >> 11)`
+    return { sql: isDrawn(draw, others), shape: 'other' }
+  }
+  return {
+    op: 'derived',
+    expand(columns) {
+      const values = columns.map(({ name }) => columnNode(name))
+      const hash = columnNode(unusedName('__hash', new Set(columns.map(({ name }) => name))))
+      // Different rows may have one hash, as [] and NULL do. Each must still get the same number in every query.
+      const orderBy = values.map(value => new Expr(value))
+      const copy = nodeOf(rowNumber().over({ partitionBy: new Expr(hash), orderBy }))
+      const hashed = callNode('hash', [nodeOf(count().over()), ...values], hashOfRow)
+      return [
+        { op: 'withColumns', columns: [[hash.name, hashed]] },
+        { op: 'where', condition: callNode('sample', [hash, copy, ...operands], condition) },
+        { op: 'drop', names: [hash.name] },
+      ]
+    },
+  }
+}

@@ -1,0 +1,152 @@
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
+import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
+import { checkArgument } from '../methods/arguments.ts'
+import { arrayNode } from '../methods/nested.ts'
+import { callNode, nodeOf } from '../methods/nodes.ts'
+import { isFraction, quantilesNode } from '../methods/statistics.ts'
+import { isNumber, isUntyped, type Shape } from '../tree/shape.ts'
+import { keyword, parameter, sql, type Term } from '../tree/sql.ts'
+import { Expr } from './expr.ts'
+import { count } from './functions.ts'
+
+/** The steps that compute statistics of whole columns. */
+
+const NAMED = ['count', 'mean', 'stddev', 'min', 'max', 'count_distinct', 'approx_count_distinct'] as const
+/** What `summary` can compute. */
+export type Statistic = (typeof NAMED)[number] | `${number}%`
+
+export const DESCRIBED = ['count', 'mean', 'stddev', 'min', 'max'] as const
+export const SUMMARIZED = ['count', 'mean', 'stddev', 'min', '25%', '50%', '75%', 'max'] as const
+
+/** Each column of a crosstab is an aggregate of its own, so the query grows with them. */
+export const CROSSTAB_COLUMNS_MAX = 1_000
+
+/** Computes a list of statistics for each column, and turns these lists into rows. @param chosen None for all columns. */
+export function summary(statistics: readonly Statistic[], chosen: readonly string[] = []): UnaryOperation {
+  for (const statistic of statistics) {
+    const isKnown = NAMED.some(name => name === statistic) || isFraction(fractionOf(statistic))
+    checkArgument(isKnown, 'summary', `statistics such as '90%', or ${NAMED.join(', ')}`, statistic)
+  }
+  return {
+    op: 'derived',
+    expand(columns) {
+      const shapes = new Map(columns.map(({ name, shape }) => [name, shape]))
+      const names = chosen.length > 0 ? chosen : [...shapes.keys()]
+      const lists: NamedNodes = names.map(name => [
+        name,
+        statisticsOf(name, shapes.get(name) ?? 'other', statistics),
+      ])
+      return [
+        { op: 'agg', keys: [], columns: [['summary', nodeOf(statistics)], ...lists] },
+        { op: 'explode', names: ['summary', ...names], isOuter: false },
+      ]
+    },
+  }
+}
+
+function fractionOf(statistic: unknown): number | undefined {
+  const percent = typeof statistic === 'string' ? /^(\d+(?:\.\d+)?)%$/.exec(statistic)?.[1] : undefined
+  return percent === undefined ? undefined : Number(percent) / 100
+}
+
+/** As in Spark, texts that are numbers have a mean and quantiles too. */
+function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic[]): ExpressionNode {
+  const column = new Expr<unknown>(columnNode(name))
+  const number = (isNumber(shape) ? column : column.cast('VARCHAR')).tryCast('DOUBLE')
+  const fractions = statistics.map(fractionOf).filter(each => each !== undefined)
+  const hasOwnQuantiles = isNumber(shape) || shape === 'date' || shape === 'instant'
+  const quantiles = new Expr<unknown[]>(quantilesNode(hasOwnQuantiles ? column : number, fractions))
+  const named: Record<string, Expr<unknown>> = {
+    count: column.count(),
+    mean: number.avg(),
+    stddev: number.stddev(),
+    min: column.min(),
+    max: column.max(),
+    count_distinct: column.countDistinct(),
+    approx_count_distinct: column.approxCountDistinct(),
+  } satisfies Record<(typeof NAMED)[number], unknown>
+  const valueOf = (statistic: Statistic): Expr<unknown> =>
+    named[statistic] ?? quantiles.at(fractions.indexOf(fractionOf(statistic)!))
+  return arrayNode(statistics.map(statistic => valueOf(statistic).cast('VARCHAR')))
+}
+
+/** One row, whose column `value` is an aggregate of two columns, or NULL. */
+export function pairStatistic(method: string, aggregate: string, a: string, b: string): UnaryOperation {
+  const render = ([x, y]: readonly Term[]): Term => ({
+    sql: sql`${keyword(aggregate)}(${x!}, ${y!})`,
+    shape: 'double',
+  })
+  const value = callNode(method, [numbersOf(method, a), numbersOf(method, b)], render, { role: 'aggregate' })
+  return { op: 'agg', keys: [], columns: [['value', value]] }
+}
+
+/** One row, whose column `value` has the list of quantiles of each column, or NULL in place of a list. */
+export function quantiles(names: readonly string[], fractions: readonly number[]): UnaryOperation {
+  const areFractions = Array.isArray(fractions) && fractions.length > 0 && fractions.every(isFraction)
+  checkArgument(areFractions, 'approxQuantile', 'a list of fractions from 0 to 1, such as [0.5]', fractions)
+  const lists = names.map(name => {
+    const values = new Expr<number>(numbersOf('approxQuantile', name)).nullIf(NaN)
+    return new Expr(quantilesNode(values, fractions))
+  })
+  return { op: 'agg', keys: [], columns: [['value', arrayNode(lists)]] }
+}
+
+function numbersOf(method: string, name: string): ExpressionNode {
+  return callNode('cast', [columnNode(name)], ([column]) => {
+    if (!isNumber(column!.shape) && !isUntyped(column!.shape))
+      throw sqlInvalid(`${method}() needs numbers, which column "${name}" does not have: cast it to DOUBLE`)
+    return { sql: sql`CAST(${column!} AS DOUBLE)`, shape: 'double' }
+  })
+}
+
+/** A row for each pair of values that occurs, with their texts as `row` and `column`, and its count as `n`. */
+export function pairCounts(a: string, b: string): UnaryOperation {
+  const textOf = (name: string): ExpressionNode =>
+    nodeOf(new Expr<unknown>(columnNode(name)).cast('VARCHAR').coalesce('null'))
+  const texts: NamedNodes = Object.entries({ row: textOf(a), column: textOf(b) })
+  return {
+    op: 'derived',
+    expand: () => [
+      { op: 'select', columns: texts },
+      { op: 'agg', keys: ['row', 'column'], columns: [['n', nodeOf(count())]] },
+    ],
+  }
+}
+
+/** Turns the result of `pairCounts` into a table. @param title The name of its first column. */
+export function crosstab(title: string, values: readonly string[]): UnaryOperation {
+  const sorted = values.toSorted()
+  const names = columnNames(title, sorted)
+  const cells: NamedNodes = sorted.map((value, at) => {
+    const render = ([column, n]: readonly Term[]): Term => ({
+      sql: sql`coalesce(max(${n!}) FILTER (WHERE ${column!} = ${parameter(value)}), 0)`,
+      shape: 'wide',
+    })
+    return [`n${at}`, callNode('sum', ['column', 'n'].map(columnNode), render, { role: 'aggregate' })]
+  })
+  const renamed = new Map([['row', title], ...cells.map(([name], at) => [name, names[at]!] as const)])
+  return {
+    op: 'derived',
+    expand: () => [
+      { op: 'agg', keys: ['row'], columns: cells },
+      { op: 'rename', names: renamed },
+    ],
+  }
+}
+
+/** A value that cannot name a column, or that differs from an earlier one only in case, gets a suffix such as `_1`. */
+function columnNames(title: string, values: readonly string[]): string[] {
+  const taken = new Set(['', '__proto__', title].map(folded))
+  const reserved = new Set(values.map(folded))
+  return values.map(value => {
+    const base = value.replaceAll('\0', '')
+    const isFree = (name: string): boolean =>
+      !taken.has(folded(name)) && (name === value || !reserved.has(folded(name)))
+    let name = base
+    for (let copy = 1; !isFree(name); copy++) name = `${base}_${copy}`
+    taken.add(folded(name))
+    return name
+  })
+}

@@ -1,0 +1,107 @@
+import type { RenderContext } from '../compiler/expression-tree.ts'
+import { reusing } from '../tree/lambdas.ts'
+import { isDecimal, type Shape } from '../tree/shape.ts'
+import { keyword, separated, sql, type Sql, type Term } from '../tree/sql.ts'
+import { aggregate, overRows } from './aggregates.ts'
+import { checkArgument } from './arguments.ts'
+import type { Method, Methods } from './method.ts'
+import { callNode, nodeOf } from './nodes.ts'
+
+/** The aggregates of distributions, with Spark's results. The planner merges each of DuckDB's from partial states. */
+
+const ALWAYS_FINITE: readonly Shape[] = ['integer', 'bigint', 'wide', 'null']
+
+/** Calls an aggregate of DuckDB for the current rows. */
+type Call = (name: string) => Sql
+
+export const STATISTIC_METHODS = {
+  stddev: moment(of => of('stddev_samp')),
+  stddevPop: moment(of => of('stddev_pop')),
+  variance: moment(of => of('var_samp')),
+  varPop: moment(of => of('var_pop')),
+  skewness: standardized(populationSkewness),
+  kurtosis: standardized(of => of('kurtosis_pop')),
+  // DuckDB gives NaN for a constant column too, but its covariance is a number.
+  corr: ofPairs(of => sql`if(isnan(${of('corr')}) AND NOT isnan(${of('covar_pop')}), NULL, ${of('corr')})`),
+  covarSamp: ofPairs(of => of('covar_samp')),
+  covarPop: ofPairs(of => of('covar_pop')),
+  approxPercentile(name, self, fraction) {
+    checkArgument(isFraction(fraction), name, 'a number from 0 to 1', fraction)
+    const render = (value: Term, context: RenderContext): Term => ({
+      sql: overRows(sql`quantile_disc(${value}, ${asDouble(fraction)})`, context),
+      shape: value.shape,
+    })
+    return aggregate(render, { passesValues: true })(name, self)
+  },
+} satisfies Methods
+
+export function isFraction(given: unknown): given is number {
+  return typeof given === 'number' && given >= 0 && given <= 1
+}
+
+/** The list of a column's own values at these fractions. One aggregate sorts the values once for all. */
+export function quantilesNode(column: unknown, fractions: readonly number[]): ReturnType<Method> {
+  const listed = separated(fractions.map(asDouble))
+  const render = ([value]: readonly Term[], context: RenderContext): Term => ({
+    sql: overRows(sql`quantile_disc(${value!}, [${listed}])`, context),
+    shape: { item: value!.shape },
+  })
+  return callNode('approxQuantile', [nodeOf(column)], render, { role: 'aggregate', passesValues: true })
+}
+
+/** As a DECIMAL, a long fraction would keep the planner from distributing its quantile. */
+function asDouble(fraction: number): Sql {
+  return sql`CAST(${keyword(fraction.toExponential())} AS DOUBLE)`
+}
+
+/** Whether NaN and infinities are impossible. */
+function isAlwaysFinite({ shape }: Term): boolean {
+  return ALWAYS_FINITE.includes(shape) || isDecimal(shape)
+}
+
+/** Some aggregates of DuckDB fail on NaN and infinities, so they get zeros instead. */
+function overFinite(value: Term, context: RenderContext): Call {
+  const finite = isAlwaysFinite(value) ? value : reusing(value, x => sql`if(NOT isfinite(${x}), 0, ${x})`)
+  return name => overRows(sql`${keyword(name)}(${finite})`, context)
+}
+
+/** A statistic that any NaN or infinity makes NaN. */
+function moment(formula: (of: Call) => Sql): Method {
+  return aggregate((value, context) => {
+    const result = formula(overFinite(value, context))
+    if (isAlwaysFinite(value)) return { sql: result, shape: 'double' }
+    const zeroOrNan = overRows(sql`max(abs(${value} * 0))`, context)
+    return { sql: sql`(${result} + ${zeroOrNan})`, shape: 'double' }
+  })
+}
+
+/** A moment that is divided by the deviation, so that equal values have none. Their variance may not round to zero. */
+function standardized(formula: (of: Call) => Sql): Method {
+  return aggregate((value, context) => {
+    const least = sql`CAST(${overRows(sql`min(${value})`, context)} AS DOUBLE)`
+    const greatest = sql`CAST(${overRows(sql`max(${value})`, context)} AS DOUBLE)`
+    const result = formula(overFinite(value, context))
+    const isFinite = sql`isfinite(${least}) AND isfinite(${greatest})`
+    return {
+      sql: sql`(CASE WHEN NOT (${isFinite}) THEN CAST('NaN' AS DOUBLE) WHEN ${least} < ${greatest} THEN ${result} END)`,
+      shape: 'double',
+    }
+  })
+}
+
+/** DuckDB's is that of a sample, which needs three values. Two are always symmetric. */
+function populationSkewness(of: Call): Sql {
+  const n = sql`CAST(${of('count')} AS DOUBLE)`
+  return sql`if(${n} = 2, 0, ${of('skewness')} * (${n} - 2) / sqrt(${n} * (${n} - 1)))`
+}
+
+function ofPairs(formula: (of: Call) => Sql): Method {
+  return aggregate(
+    (x, context, y) => ({
+      sql: formula(name => overRows(sql`${keyword(name)}(${x}, ${y})`, context)),
+      shape: 'double',
+    }),
+    {},
+    1,
+  )
+}
