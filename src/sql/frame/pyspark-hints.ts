@@ -1,56 +1,33 @@
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { COLUMN_REMEDIES } from './remedies/columns.ts'
+import { FRAME_REMEDIES, GROUP_REMEDIES } from './remedies/frames.ts'
+import type { Remedies } from './remedies/remedies.ts'
 
-/** What to write in place of PySpark's names. Names with the same remedy share a key. */
 const REMEDIES = {
-  frame: {
-    withColumn: 'df.withColumns(e => ({ twice: e.n.mul(2) }))',
-    'withColumnRenamed withColumnsRenamed': "df.rename({ n: 'total' })",
-    selectExpr: "df.select(e => ({ log: sql('DOUBLE')`ln(${e.n})` }))",
-    'union unionAll': 'df.unionByName(other)',
-    subtract: 'df.except(other)',
-    fillna: 'df.fillNulls({ n: 0 })',
-    dropna: "df.dropNulls('n')",
-    na: "df.fillNulls({ n: 0 }) or df.dropNulls('n')",
-    drop_duplicates: "df.dropDuplicates('name')",
-    sort: "df.orderBy('n') or df.orderBy(e => e.n.desc())",
-    groupby: "df.groupBy('name')",
-    melt: "df.unpivot(['name'], ['n'], 'variable', 'value')",
-    persist: 'df.cache()',
-    'repartition coalesce': 'df.rdd.repartition(4) or df.rdd.coalesce(1)',
-    head: 'await df.first() or await df.take(5)',
-    isEmpty: 'await df.rdd.isEmpty()',
-    toPandas: 'await df.collect()',
-    'printSchema schema dtypes': 'await df.columns()',
-    write: "await df.saveAsTable('name') or await df.saveAsParquet('/parquet') or await df.saveAsCsv('/csv')",
-    'createOrReplaceTempView createTempView': "mesh.registerTable('view', df)",
-  },
-  groups: {
-    sum: 'groups.agg(e => ({ total: e.n.sum() }))',
-    'avg mean': 'groups.agg(e => ({ mean: e.n.avg() }))',
-    min: 'groups.agg(e => ({ least: e.n.min() }))',
-    max: 'groups.agg(e => ({ greatest: e.n.max() }))',
-  },
-  column: {
-    alias: 'df.select(e => ({ newName: e.name }))',
-    isin: 'e.n.isIn([1, 2])',
-    rlike: 'e.name.matches(/^a/)',
-    ilike: "e.name.lower().like('a%')",
-    startswith: "e.name.startsWith('a')",
-    endswith: "e.name.endsWith('a')",
-    substr: 'e.name.substring(1, 3)',
-    getItem: 'e.list.at(0)',
-    getField: "e.place.field('city')",
-    astype: "e.n.cast('VARCHAR')",
-    try_cast: "e.name.tryCast('DOUBLE')",
-    asc_nulls_first: 'df.orderBy(e => e.n.asc())',
-    asc_nulls_last: 'df.orderBy(e => [e.n.isNull(), e.n.asc()])',
-    desc_nulls_first: 'df.orderBy(e => [e.n.isNotNull(), e.n.desc()])',
-    desc_nulls_last: 'df.orderBy(e => e.n.desc())',
-  },
+  frame: byName(FRAME_REMEDIES),
+  groups: byName(GROUP_REMEDIES),
+  column: byName(COLUMN_REMEDIES),
 }
 
 /** The names that PySpark programs do not call, as in `df.write.csv(…)`. */
-const ATTRIBUTES = new Set(['na', 'write', 'schema', 'dtypes'])
+const ATTRIBUTES = new Set(
+  'na stat plot write writeStream schema dtypes storageLevel isStreaming sparkSession executionInfo'.split(
+    ' ',
+  ),
+)
+
+function byName(remedies: Remedies): Map<string, string> {
+  return new Map(
+    Object.entries(remedies).flatMap(([names, remedy]) =>
+      names.split(' ').map(name => [keyOf(name), remedy]),
+    ),
+  )
+}
+
+/** A user may have put a name into camel case, as `dayOfMonth` for `dayofmonth` or `dateAdd` for `date_add`. */
+function keyOf(name: string): string {
+  return name.replaceAll(/(?<=[a-z\d])_/g, '').toLowerCase()
+}
 
 /**
  * Makes PySpark's names fail with a remedy. A proxy at the end of the prototype chain answers them, so `in`, completion
@@ -59,19 +36,21 @@ const ATTRIBUTES = new Set(['na', 'write', 'schema', 'dtypes'])
  */
 export function withHints<T extends object>(kind: keyof typeof REMEDIES, target: T): T {
   const get = (base: object, name: string | symbol, receiver: unknown): unknown => {
-    const found = Object.entries(REMEDIES[kind]).find(([names]) => names.split(' ').includes(String(name)))
-    return found === undefined ? Reflect.get(base, name, receiver) : standIn(String(name), found[1])
+    const remedy = typeof name === 'string' ? REMEDIES[kind].get(keyOf(name)) : undefined
+    return remedy === undefined ? Reflect.get(base, name, receiver) : standIn(String(name), remedy, receiver)
   }
   Object.setPrototypeOf(target, new Proxy({}, { get }))
   return target
 }
 
 /** Fails when it is used, not when it is read: Node's streams, for example, look for `write` on any source. */
-function standIn(name: string, remedy: string): object {
+function standIn(name: string, remedy: string, owner: unknown): object {
   const hint = `\`${name}\` is PySpark's name. In Shoal, write ${remedy}`
   const refuse = (): never => {
     throw sqlInvalid(hint)
   }
+  // JSON.stringify calls it too, but with a key.
+  if (name === 'toJSON') return (key?: string) => (key === undefined ? refuse() : owner)
   if (!ATTRIBUTES.has(name)) return refuse
   // Printing an attribute shows the hint. Inspection reads only symbols and the keys that it has.
   const get = (shown: object, key: string | symbol): unknown =>
