@@ -9,15 +9,24 @@ import type { Case } from './case.ts'
 import { AGGREGATE_CASES } from './cases/aggregates.ts'
 import { NESTED_CASES } from './cases/nested.ts'
 import { NUMBER_CASES } from './cases/numbers.ts'
+import { STATISTIC_CASES } from './cases/statistics.ts'
 import { STEP_CASES } from './cases/steps.ts'
 import { TEXT_CASES } from './cases/text.ts'
 import { TIME_CASES } from './cases/time.ts'
-import { coverageGaps } from './coverage.ts'
+import { coverageGaps, missingHints } from './coverage.ts'
 import { differences, shoalAnswer } from './results.ts'
-import { sparkAnswers, sparkVersion } from './spark.ts'
+import { sparkAnswers, sparkNames, sparkVersion } from './spark.ts'
 import type { Mesh } from './tables.ts'
 
-const CASES = [NUMBER_CASES, TEXT_CASES, TIME_CASES, NESTED_CASES, AGGREGATE_CASES, STEP_CASES].flat()
+const CASES = [
+  NUMBER_CASES,
+  TEXT_CASES,
+  TIME_CASES,
+  NESTED_CASES,
+  AGGREGATE_CASES,
+  STATISTIC_CASES,
+  STEP_CASES,
+].flat()
 const DISTRIBUTED = { wholeBytes: 0, broadcastBytes: 0, mergeRows: 0, parts: 2 }
 
 /** What is wrong with the distributed plan of a case, given its values from one task. */
@@ -61,7 +70,7 @@ for (const [at, each] of cases.entries()) {
   if (passes && answers[at] !== undefined) passed++
 }
 
-const gaps = coverageGaps(CASES)
+const gaps = [...coverageGaps(CASES), ...missingHints(mesh, sparkNames())]
 for (const gap of gaps) console.log(`FAILED ${gap}`)
 console.log(`${passed} of ${cases.length} cases agree with PySpark ${version} or differ as documented`)
 if (passed < cases.length || gaps.length > 0) process.exitCode = 1

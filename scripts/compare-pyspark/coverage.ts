@@ -3,6 +3,8 @@ import { DataFrame } from '../../src/index.ts'
 import { Expr } from '../../src/sql/frame/columns/expr.ts'
 import * as functions from '../../src/sql/frame/columns/functions.ts'
 import type { Case } from './case.ts'
+import type { SparkNames } from './spark.ts'
+import type { Mesh } from './tables.ts'
 
 /** Why these have no case. */
 const WITHOUT_TWIN: Record<string, string> = {
@@ -27,6 +29,20 @@ export function coverageGaps(cases: readonly Case[]): string[] {
     ...missing(covered, names).map(name => `${name} is no method or function of Shoal`),
     ...missing(expected, documented).map(topic => `docs/from-spark.md has no row "${topic}"`),
     ...missing(documented, expected).map(topic => `no case shows "${topic}" of docs/from-spark.md`),
+  ]
+}
+
+/** The names of PySpark that are no method of Shoal, and give no hint either. */
+export function missingHints(mesh: Mesh, names: SparkNames): string[] {
+  const frame = mesh.sql('select 1 as n').toDF()
+  const lacking = (kind: keyof SparkNames, target: object): string[] =>
+    names[kind]
+      .filter(name => Reflect.get(target, name) === undefined)
+      .map(name => `a ${kind} has no hint for ${name}`)
+  return [
+    ...lacking('frame', frame),
+    ...lacking('groups', frame.groupBy('n')),
+    ...lacking('column', functions.lit(1)),
   ]
 }
 

@@ -16,6 +16,19 @@ export function sparkVersion(): string {
   return stdout.trim()
 }
 
+/** The public names of PySpark, by the object of Shoal on which a user would look for them. */
+export type SparkNames = Record<'frame' | 'groups' | 'column', string[]>
+
+export function sparkNames(): SparkNames {
+  const code = `
+import json
+from pyspark.sql import Column, DataFrame, DataFrameStatFunctions, GroupedData, functions
+names = lambda *owners: [name for owner in owners for name in dir(owner) if name[0].islower()]
+column = names(Column) + [name for name in functions.__all__ if name[0].islower()] + ["chr", "random", "uuid"]
+print(json.dumps({"frame": names(DataFrame, DataFrameStatFunctions), "groups": names(GroupedData), "column": column}))`
+  return JSON.parse(execFileSync(PYTHON, ['-c', code], { encoding: 'utf8' }))
+}
+
 /** The values of each case, or undefined if it fails. Spark starts only for cases that are not in the cache. */
 export function sparkAnswers(cases: readonly Case[], version: string): (unknown[] | undefined)[] {
   const program = readFileSync(PROGRAM, 'utf8')

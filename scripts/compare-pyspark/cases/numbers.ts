@@ -1,4 +1,4 @@
-import { concat, greatest, least, lit, when } from '../../../src/index.ts'
+import { concat, greatest, least, lit, sequence, when } from '../../../src/index.ts'
 import { columnCases } from '../case.ts'
 import { pairs, singles, table } from '../tables.ts'
 
@@ -61,6 +61,7 @@ export const NUMBER_CASES = [
     ['mul', e => e.x.mul(e.y), 'x * y'],
     ['div', e => e.x.div(e.y), 'x / y'],
     ['mod', e => e.x.mod(e.y), 'x % y'],
+    ['atan2', e => e.x.atan2(e.y), 'F.atan2(x, y)'],
     ['pow', e => e.x.pow(e.y), 'F.pow(x, y)', ['infinities', 5]],
     ['coalesce', e => e.x.coalesce(e.y, 9), 'F.coalesce(x, y, F.lit(9))'],
     ['nullIf', e => e.x.nullIf(e.y), 'F.nullif(x, y)'],
@@ -77,6 +78,21 @@ export const NUMBER_CASES = [
     ['neg', e => e.x.neg(), '-x'],
     ['abs', e => e.x.abs(), 'F.abs(x)'],
     ['sqrt', e => e.x.sqrt(), 'F.sqrt(x)'],
+    ['exp', e => e.x.exp(), 'F.exp(x)'],
+    ['log', e => e.x.log(), 'F.log(x)'],
+    ['log2', e => e.x.log2(), 'F.log2(x)'],
+    ['log10', e => e.x.log10(), 'F.log10(x)'],
+    ['log1p', e => e.x.log1p(), 'F.log1p(x)'],
+    ['sign', e => e.x.sign(), 'F.sign(x)'],
+    ['sin', e => e.x.sin(), 'F.sin(x)'],
+    ['cos', e => e.x.cos(), 'F.cos(x)'],
+    ['tan', e => e.x.tan(), 'F.tan(x)'],
+    ['asin', e => e.x.asin(), 'F.asin(x)'],
+    ['acos', e => e.x.acos(), 'F.acos(x)'],
+    ['atan', e => e.x.atan(), 'F.atan(x)'],
+    ['radians', e => e.x.radians(), 'F.radians(x)'],
+    ['degrees', e => e.x.degrees(), 'F.degrees(x)'],
+    ['isNaN', e => e.x.isNaN(), 'F.isnan(x)'],
     ['round', e => e.x.round(), 'F.round(x)'],
     ['round', e => e.x.round(2), 'F.round(x, 2)'],
     ['round', e => e.x.round(-1), 'F.round(x, -1)'],
@@ -94,6 +110,9 @@ export const NUMBER_CASES = [
     ['div', e => e.i.div(e.j), 'i / j'],
     ['mod', e => e.i.mod(e.j), 'i % j'],
     ['pow', e => e.i.pow(e.j), 'F.pow(i, j)'],
+    ['log', e => e.i.log(), 'F.log(i)'],
+    ['sequence', e => sequence(e.i, e.j), 'F.sequence(i, j)'],
+    ['sequence', e => sequence(e.i, e.i.add(5), 2), 'F.sequence(i, i + 5, F.lit(2))'],
     ['round', e => e.i.round(-1), 'F.round(i, -1)'],
   ]),
   ...columnCases(limits, [
@@ -104,6 +123,8 @@ export const NUMBER_CASES = [
     ['floor', e => e.big.floor(), 'F.floor(big)'],
   ]),
   ...columnCases(prices, [
+    ['log', e => e.p.log(), 'F.log(p)'],
+    ['sign', e => e.p.sign(), 'F.sign(p)'],
     ['eq', e => e.p.eq(1.15), 'p == 1.15'],
     ['add', e => e.p.add(e.q), 'p + q'],
     ['mul', e => e.p.mul(e.q), 'p * q'],

@@ -1,3 +1,4 @@
+import { sequence } from '../../../src/index.ts'
 import { columnCases } from '../case.ts'
 import { singles, table } from '../tables.ts'
 
@@ -66,6 +67,15 @@ export const TIME_CASES = [
     ['hour', e => e.t.hour(), 'F.hour(t)'],
     ['hour', e => e.d.hour(), 'F.hour(d)'],
     ['dayOfWeek', e => e.d.dayOfWeek(), 'F.dayofweek(d)'],
+    ['minute', e => e.t.minute(), 'F.minute(t)'],
+    ['second', e => e.t.second(), 'F.second(t)'],
+    ['quarter', e => e.d.quarter(), 'F.quarter(d)'],
+    ['dayOfYear', e => e.d.dayOfYear(), 'F.dayofyear(d)'],
+    ['weekOfYear', e => e.d.weekOfYear(), 'F.weekofyear(d)'],
+    ['lastDay', e => e.t.lastDay(), 'F.last_day(t)'],
+    ['unixTimestamp', e => e.t.unixTimestamp(), 'F.unix_timestamp(t)'],
+    ['unixTimestamp', e => e.d.unixTimestamp(), 'F.unix_timestamp(d)'],
+    ['sequence', e => sequence(e.d, e.d.addDays(2)), 'F.sequence(d, F.date_add(d, 2))'],
     ['truncate', e => e.d.truncate('week'), 'F.trunc(d, "week")'],
     ['addDays', e => e.d.addDays(e.n), 'F.date_add(d, n)'],
     ['addDays', e => e.t.addDays(e.n), 'F.date_add(t, n)', ['adding days or months', 10]],

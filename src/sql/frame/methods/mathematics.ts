@@ -20,7 +20,8 @@ export const MATH_METHODS = {
   asin: plain('asin'),
   acos: plain('acos'),
   atan: plain('atan'),
-  atan2: returning('double', (y, x) => sql`atan2(${y}, ${x})`),
+  // As in Spark, -0 counts as 0.
+  atan2: returning('double', (y, x) => sql`atan2(CAST(${y} AS DOUBLE) + 0, CAST(${x} AS DOUBLE) + 0)`),
   radians: plain('radians'),
   degrees: plain('degrees'),
   isNaN: condition(value => sql`coalesce(isnan(${value}), false)`),

@@ -21,8 +21,8 @@ export const STATISTIC_METHODS = {
   varPop: moment(of => of('var_pop')),
   skewness: standardized(populationSkewness),
   kurtosis: standardized(of => of('kurtosis_pop')),
-  // DuckDB gives NaN for a constant column too, but its covariance is a number.
-  corr: ofPairs(of => sql`if(isnan(${of('corr')}) AND NOT isnan(${of('covar_pop')}), NULL, ${of('corr')})`),
+  // DuckDB also gives NaN for a constant column or a single row, whose covariance is no NaN.
+  corr: ofPairs(of => sql`if(isnan(${of('covar_samp')}) OR NOT isnan(${of('corr')}), ${of('corr')}, NULL)`),
   covarSamp: ofPairs(of => of('covar_samp')),
   covarPop: ofPairs(of => of('covar_pop')),
   approxPercentile(name, self, fraction) {

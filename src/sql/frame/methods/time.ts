@@ -33,7 +33,7 @@ export const TIME_METHODS = {
   // Outside UTC, the cast takes a date or a wall-clock time to be in the query's zone.
   unixTimestamp: returning(
     'wide',
-    time => sql`CAST(floor(epoch(CAST(${asTime(time)} AS TIMESTAMPTZ))) AS BIGINT)`,
+    time => sql`CAST(trunc(epoch(CAST(${asTime(time)} AS TIMESTAMPTZ))) AS BIGINT)`,
   ),
   truncate(name, self, given) {
     const unit = unitArgument(name, given)

@@ -234,7 +234,7 @@ test('logarithms are NULL where they have no value, and ntile numbers from 1', a
 })
 
 test('unixTimestamp takes dates and wall-clock times to be in the zone of the query', async () => {
-  const text = `select date '1970-01-02' as d, timestamp '1970-01-01 00:59:59.5' as w, timestamptz '1970-01-01 00:01:00Z' as i`
+  const text = `select date '1970-01-02' as d, timestamp '1970-01-01 00:59:58.5' as w, timestamptz '1970-01-01 00:01:00Z' as i`
   const seconds = query(text, { timeZone: 'Europe/Oslo' }).mapColumns(['d', 'w', 'i'], time =>
     time.unixTimestamp(),
   )
