@@ -251,3 +251,11 @@ export const DETACHED_JOB_OPTIONS = {
   cancel: [1, ABORT],
   resume: [0, ABORT],
 } as const
+
+/** Spark's `toDF` names the fields of tuples, as in `toDF('user', 'rating')`. */
+export function mistakeOfNames(given: readonly unknown[]): string | undefined {
+  if (!Array.isArray(given[0]) && typeof given[0] !== 'string') return undefined
+  const names = given.flat().map(String)
+  const fields = (names.every(name => /^[a-z_]\w*$/i.test(name)) ? names : ['id', 'name']).join(', ')
+  return `it takes objects, and no list of names: write map(([${fields}]) => ({ ${fields} })).toDF()`
+}

@@ -7,7 +7,7 @@ import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions, SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { checkArgumentCounts } from '../argument-counts.ts'
 import { useCallerStacks } from '../call-site.ts'
-import { checkOptionsOf, type RefusedCall } from '../known-options.ts'
+import { checkArguments, checkOptionsOf, type RefusedCall } from '../known-options.ts'
 import { flag, invalid } from '../lineage/arguments.ts'
 import * as byKey from '../lineage/operators/by-key.ts'
 import * as elements from '../lineage/operators/elements.ts'
@@ -54,7 +54,7 @@ import { failedFuture, future, type FutureAction } from './actions/future-action
 import * as inspection from './actions/inspection.ts'
 import * as persistence from './persistence.ts'
 import * as numbers from './actions/numeric-actions.ts'
-import { RDD_ARGUMENTS, RDD_OPTIONS } from './option-names.ts'
+import { mistakeOfNames, RDD_ARGUMENTS, RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './actions/pair-actions.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
@@ -2008,4 +2008,5 @@ export function onRefusedAction(rdd: RDD<unknown>, call: RefusedCall): FutureAct
 watchSaves(RDD.prototype, rdd => insideOf(rdd).environment)
 useCallerStacks(RDD.prototype)
 checkOptionsOf(RDD.prototype, RDD_OPTIONS, onRefusedAction)
+checkArguments(RDD.prototype, 'toDF', mistakeOfNames)
 checkArgumentCounts<RDD<unknown>>(RDD.prototype, RDD_ARGUMENTS)

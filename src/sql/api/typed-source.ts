@@ -159,7 +159,7 @@ export function warnOfJson(
 
 export function noColumns({ subject }: Pick<Naming, 'subject'>): ShoalError {
   return sqlInvalid(
-    `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } } or toDF({ columns })`,
+    `${subject} has no columns: its rows must be objects, which map(([id, name]) => ({ id, name })) makes of arrays. If there are no rows, name the columns with { rows, columns: { id: 'BIGINT' } } or toDF({ columns })`,
   )
 }
 

@@ -281,3 +281,17 @@ test('a template names the remedy for an operand in place of a literal', async (
   expect(await column(row, e => time`${e.t} + interval ${e.n.mul(3)} minute`)).toEqual(later)
   expect(await column(row, () => time`${'2026-03-01'}::date`)).toEqual([new Date('2026-03-01')])
 })
+
+test('toDF names the remedy for arrays', async () => {
+  const tuples = mesh.parallelize([[1, 2.5]], 1)
+  const advice = 'map(([user, rating]) => ({ user, rating })).toDF()'
+  expect(() => tuples.toDF(['user', 'rating'])).toThrow(advice)
+  expect(() => tuples.toDF('user', 'rating')).toThrow(advice)
+  await expect(tuples.toDF().collect()).rejects.toThrow('map(([id, name]) => ({ id, name }))')
+  expect(
+    await tuples
+      .map(([user, rating]) => ({ user, rating }))
+      .toDF()
+      .collect(),
+  ).toEqual([{ user: 1, rating: 2.5 }])
+})
