@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from 'vitest'
-import { count, createLocal, udf, type DataFrame, type UntypedRow } from '../../src/index.ts'
+import { count, createLocal, sequence, udf, type DataFrame, type UntypedRow } from '../../src/index.ts'
 
 type RowOf<Frame> = Frame extends DataFrame<infer Row> ? Row : never
 const typeOf = <Frame>(_frame: Frame) => expectTypeOf<RowOf<Frame>>()
@@ -32,6 +32,27 @@ test('types follow a chain of steps', () => {
   events.agg(e => ({ total: e.url.sum() }))
   // @ts-expect-error a number is no condition
   events.where(e => e.cents)
+})
+
+test('statistics and splits keep their types', () => {
+  const ids = mesh.read.parquet<{ id: bigint | null; day: Date; n: number }>('/ids')
+  const [training] = events.select('kind').randomSplit([4, 1])
+  typeOf(training).toEqualTypeOf<{ kind: 'buy' | 'view' }>()
+  typeOf(training.groupBy('kind').count()).toEqualTypeOf<{ kind: 'buy' | 'view'; count: number }>()
+  typeOf(users.dropNulls()).toEqualTypeOf<{ user: string; plan: string; tags: string[] }>()
+  typeOf(ids.select('id').fillNulls({ id: 0 })).toEqualTypeOf<{ id: bigint }>()
+  typeOf(ids.select('id').fillNulls({ id: 0.5 })).toEqualTypeOf<{ id: number }>()
+  typeOf(ids.select('id').fillNulls({ id: Number('1') })).toEqualTypeOf<{ id: number | bigint }>()
+  const lists = ids.select(e => ({
+    a: sequence(0n, e.id),
+    b: sequence(1, e.n),
+    c: sequence(e.day, e.day),
+    d: e.n.log(),
+  }))
+  typeOf(lists).toEqualTypeOf<{ a: bigint[] | null; b: number[]; c: Date[]; d: number | null }>()
+  events.sampleBy('cents', { 0: 1 }).sampleBy('kind', new Map([['buy', 0.5]]))
+  // @ts-expect-error text has no correlation
+  events.agg(e => ({ r: e.cents.corr(e.url) }))
 })
 
 test('columns are selected, replaced, dropped and renamed', () => {

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { sql } from '../../../src/index.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -53,6 +54,29 @@ test('nondeterministic tables keep their rows after a restart of all peers and t
   expect(await read()).toEqual(first)
   await (await cluster().leader()).kill()
   expect(await read()).toEqual(first)
+  await cluster().heal()
+})
+
+test('the parts of a random split do not overlap after peers are lost between their actions', async () => {
+  await using mesh = await cluster().connect()
+  await mesh
+    .range(0, 2000, 1, 4)
+    .map(id => ({ id }))
+    .saveAsParquet('/split')
+  const ids = mesh.read.parquet('/split', { tuning: { wholeBytes: 0, parts: 3 } })
+  const drawn = ids.withColumns(() => ({ r: sql('DOUBLE')`random()` }))
+  const splits = [ids, drawn].map(input => input.randomSplit([2, 1, 1], 7))
+  const partsAt = at => Array.fromAsync(splits, async parts => (await parts[at].collect()).toSorted(byId))
+  const first = await partsAt(0)
+  await restartAll()
+  const second = await partsAt(1)
+  await (await cluster().leader()).kill()
+  const third = await partsAt(2)
+  for (const at of splits.keys()) {
+    const all = [first, second, third].flatMap(parts => parts[at]).toSorted(byId)
+    expect(all.map(({ id }) => Number(id))).toEqual([...Array(2000).keys()])
+  }
+  expect(await partsAt(0)).toEqual(first)
   await cluster().heal()
 })
 
