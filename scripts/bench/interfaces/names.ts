@@ -8,7 +8,7 @@ import { servedRoutes } from '../../docs/reference/routes.ts'
 
 const API_PAGES = join(import.meta.dirname, '../../../docs/reference/api/*.md')
 
-/** The types whose members read or write data. `FrameActions` has those of a DataFrame. */
+/** The types whose members read or write data. `FrameActions` has those of a DataFrame, except for its statistics. */
 const OWNERS = /^(Mesh|FileSystem|RDD|Table|FrameActions|FrameReader|DetachedActions|DetachedJob)\./
 
 /** Every command, route, action, source and sink, named as in the reference. */
@@ -38,6 +38,7 @@ function memberNames(): string[] {
   return sections.flatMap(section => {
     const name = section.slice(0, section.indexOf('`'))
     const isTransformation = name.startsWith('RDD.') && /\bLazy\b/.test(section)
-    return OWNERS.test(name) && !isTransformation ? [name] : []
+    const isFrameAction = name.startsWith('DataFrame.') && /\bAn\s+action\b/.test(section)
+    return (OWNERS.test(name) && !isTransformation) || isFrameAction ? [name] : []
   })
 }
