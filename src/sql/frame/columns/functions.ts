@@ -150,17 +150,18 @@ type Step<A, B> = [ValueOf<A>] extends [Date | null]
 
 /**
  * A list of whole numbers, or of dates, which includes `stop` if a step reaches it. `explode` turns it into rows.
- * @param step A number of days for dates. By default 1, or -1 if `stop` is before `start`.
+ * @param step In days for dates. By default 1, or -1 if `stop` is before `start`.
  * @example
  * const df = mesh.sql(`select 0 as opens, 2000 as closes`).toDF()
  * await df.select(e => ({ slots: sequence(e.opens, e.closes, 900) })).first() // → { slots: [ 0, 900, 1800 ] }
  */
-export function sequence<A extends End, B extends End, C extends Operand<Numeric> = number>(
+export function sequence<A extends End, B extends End, C extends [step?: Operand<Numeric>]>(
   start: A,
   stop: B,
-  step?: C,
-): Expr<Strict<Step<A, B>[], never, A | B | C>> {
-  return new Expr(sequenceNode(step === undefined ? [start, stop] : [start, stop, step]))
+  ...step: C
+): Expr<Strict<Step<A, B>[], never, A | B | C[number]>> {
+  checkArgument(step.length <= 1, 'sequence', 'one step', step)
+  return new Expr(sequenceNode([start, stop, ...step]))
 }
 
 /**

@@ -1,13 +1,13 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { asText } from '../compiler/conversions.ts'
 import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
-import type { UnaryOperation } from '../compiler/step.ts'
+import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
 import { checkArgument } from '../methods/arguments.ts'
 import { constantLike } from '../methods/conditions.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
 import { isFraction } from '../methods/statistics.ts'
 import { unusedName } from '../tree/query.ts'
-import { isNumber, valueShape } from '../tree/shape.ts'
+import { isDecimal, isNumber, valueShape, type Shape } from '../tree/shape.ts'
 import { parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count, rowNumber, sql as template } from './functions.ts'
@@ -86,6 +86,10 @@ function seedOf(method: string, seed: unknown = Math.floor(Math.random() * DRAWS
   return seed
 }
 
+function hashOf(values: readonly ExpressionNode[]): ExpressionNode {
+  return callNode('hash', values, terms => ({ sql: sql`hash(${separated(terms)})`, shape: 'bigint' }))
+}
+
 function boundOf(fraction: number): number {
   return Math.round(fraction * DRAWS)
 }
@@ -100,10 +104,6 @@ function drawing(
   isDrawn: (draw: Sql, operands: readonly Term[]) => Sql,
   operands: readonly ExpressionNode[] = [],
 ): UnaryOperation {
-  const hashOfRow = (values: readonly Term[]): Term => ({
-    sql: sql`hash(${separated(values)})`,
-    shape: 'bigint',
-  })
   const condition = ([hash, copy, ...others]: readonly Term[]): Term => {
     const seeded = sql`hash(xor(${hash!}, hash(${parameter(`seed ${seed}`)})))`
     const draw = sql`(hash(xor(${seeded}, CAST(${copy!} AS UBIGINT))) >> 11)`
@@ -112,16 +112,25 @@ function drawing(
   return {
     op: 'derived',
     expand(columns) {
-      const values = columns.map(({ name }) => columnNode(name))
-      const hash = columnNode(unusedName('__hash', new Set(columns.map(({ name }) => name))))
-      // Different rows may have one hash, as [] and NULL do. Each must still get the same number in every query.
-      const orderBy = values.map(value => new Expr(value))
+      const names = new Set(columns.map(({ name }) => name))
+      const hash = columnNode(unusedName('__hash', names))
+      const signs = columnNode(unusedName('__signs', names))
+      const withShape = (has: (shape: Shape) => boolean): ExpressionNode[] =>
+        columns.filter(({ shape }) => has(shape)).map(({ name }) => columnNode(name))
+      // Rows that differ but have one hash must get the same numbers in every query. DuckDB gives [] the hash of NULL,
+      // and -1 that of 0 if it has 128 bits.
+      const nested = withShape(shape => typeof shape === 'object' && !isDecimal(shape))
+      const long = withShape(shape => shape === 'bigint' || shape === 'wide' || isDecimal(shape))
+      const orderBy = [long.length === 0 ? hash : signs, ...nested].map(key => new Expr(key))
       const copy = nodeOf(rowNumber().over({ partitionBy: new Expr(hash), orderBy }))
-      const hashed = callNode('hash', [nodeOf(count().over()), ...values], hashOfRow)
+      const added: NamedNodes = [
+        [hash.name, hashOf([nodeOf(count().over()), ...withShape(() => true)])],
+        [signs.name, hashOf([nodeOf(0), ...long.map(node => nodeOf(new Expr<number>(node).lt(0)))])],
+      ]
       return [
-        { op: 'withColumns', columns: [[hash.name, hashed]] },
+        { op: 'withColumns', columns: added },
         { op: 'where', condition: callNode('sample', [hash, copy, ...operands], condition) },
-        { op: 'drop', names: [hash.name] },
+        { op: 'drop', names: [hash.name, signs.name] },
       ]
     },
   }

@@ -1,7 +1,6 @@
 import type { ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes } from '../compiler/step.ts'
 import { checkArgument } from '../methods/arguments.ts'
-import type { NamedColumns } from '../row-types.ts'
 import { evaluate } from './callback.ts'
 import type { PivotValue } from './derived-steps.ts'
 import { Expr, nodeOf } from './expr.ts'
@@ -38,7 +37,7 @@ export function isRecord(value: unknown): boolean {
 
 export function namedNodes(
   method: string,
-  callback: (columns: never) => NamedColumns,
+  callback: (columns: never) => Readonly<Record<string, Expr<unknown>>>,
   warn: Warn,
   perColumn?: (...given: never[]) => unknown,
 ): NamedNodes {

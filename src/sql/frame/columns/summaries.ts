@@ -1,21 +1,24 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
+import { asText } from '../compiler/conversions.ts'
 import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
 import { checkArgument } from '../methods/arguments.ts'
 import { arrayNode } from '../methods/nested.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
 import { isFraction, quantilesNode } from '../methods/statistics.ts'
-import { isNumber, isUntyped, type Shape } from '../tree/shape.ts'
-import { keyword, parameter, sql, type Term } from '../tree/sql.ts'
+import { lambda } from '../tree/lambdas.ts'
+import { isNumber, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
+import { keyword, parameter, separated, sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count } from './functions.ts'
 
 /** The steps that compute statistics of whole columns. */
 
 const NAMED = ['count', 'mean', 'stddev', 'min', 'max', 'count_distinct', 'approx_count_distinct'] as const
+type Named = (typeof NAMED)[number]
 /** What `summary` can compute. */
-export type Statistic = (typeof NAMED)[number] | `${number}%`
+export type Statistic = Named | `${number}%`
 
 export const DESCRIBED = ['count', 'mean', 'stddev', 'min', 'max'] as const
 export const SUMMARIZED = ['count', 'mean', 'stddev', 'min', '25%', '50%', '75%', 'max'] as const
@@ -26,7 +29,7 @@ export const CROSSTAB_COLUMNS_MAX = 1_000
 /** Computes a list of statistics for each column, and turns these lists into rows. @param chosen None for all columns. */
 export function summary(statistics: readonly Statistic[], chosen: readonly string[] = []): UnaryOperation {
   for (const statistic of statistics) {
-    const isKnown = NAMED.some(name => name === statistic) || isFraction(fractionOf(statistic))
+    const isKnown = isNamed(statistic) || isFraction(fractionOf(statistic))
     checkArgument(isKnown, 'summary', `statistics such as '90%', or ${NAMED.join(', ')}`, statistic)
   }
   return {
@@ -46,6 +49,10 @@ export function summary(statistics: readonly Statistic[], chosen: readonly strin
   }
 }
 
+function isNamed(statistic: Statistic): statistic is Named {
+  return NAMED.some(name => name === statistic)
+}
+
 function fractionOf(statistic: unknown): number | undefined {
   const percent = typeof statistic === 'string' ? /^(\d+(?:\.\d+)?)%$/.exec(statistic)?.[1] : undefined
   return percent === undefined ? undefined : Number(percent) / 100
@@ -55,10 +62,7 @@ function fractionOf(statistic: unknown): number | undefined {
 function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic[]): ExpressionNode {
   const column = new Expr<unknown>(columnNode(name))
   const number = (isNumber(shape) ? column : column.cast('VARCHAR')).tryCast('DOUBLE')
-  const fractions = statistics.map(fractionOf).filter(each => each !== undefined)
-  const hasOwnQuantiles = isNumber(shape) || shape === 'date' || shape === 'instant'
-  const quantiles = new Expr<unknown[]>(quantilesNode(hasOwnQuantiles ? column : number, fractions))
-  const named: Record<string, Expr<unknown>> = {
+  const aggregates: Record<Named, Expr<unknown>> = {
     count: column.count(),
     mean: number.avg(),
     stddev: number.stddev(),
@@ -66,10 +70,25 @@ function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic
     max: column.max(),
     count_distinct: column.countDistinct(),
     approx_count_distinct: column.approxCountDistinct(),
-  } satisfies Record<(typeof NAMED)[number], unknown>
-  const valueOf = (statistic: Statistic): Expr<unknown> =>
-    named[statistic] ?? quantiles.at(fractions.indexOf(fractionOf(statistic)!))
-  return arrayNode(statistics.map(statistic => valueOf(statistic).cast('VARCHAR')))
+  }
+  const named = statistics.filter(isNamed)
+  const percents = statistics.filter(statistic => !isNamed(statistic))
+  const texts =
+    named.length === 0 ? nodeOf([]) : arrayNode(named.map(each => aggregates[each].cast('VARCHAR')))
+  if (percents.length === 0) return texts
+
+  const hasOwnQuantiles = isNumber(shape) || shape === 'date' || shape === 'instant'
+  const found = quantilesNode(
+    hasOwnQuantiles ? column : number,
+    percents.map(each => fractionOf(each)!),
+  )
+  const positions = statistics.map(statistic => [...named, ...percents].indexOf(statistic) + 1)
+  // The quantiles appear only once, because the planner would select them again for each mention.
+  return callNode('summary', [texts, found], ([others, list]) => {
+    const toText = lambda(value => asText({ sql: value, shape: itemShape(list!.shape) }))
+    const all = sql`list_concat(${others!}, list_transform(${list!}, ${toText}))`
+    return { sql: sql`list_select(${all}, [${separated(positions)}])`, shape: { item: 'text' } }
+  })
 }
 
 /** One row, whose column `value` is an aggregate of two columns, or NULL. */

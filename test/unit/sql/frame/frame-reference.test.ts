@@ -6,7 +6,7 @@ import * as functions from '../../../../src/sql/frame/columns/functions.ts'
 /** The doc comments of DataFrames are their reference. test/e2e/docs/examples.slow.test.ts runs their examples. */
 
 /** A doc comment, and the name of its method or function. */
-const DOCUMENTED = /\/\*\*((?:(?!\*\/)[^])*)\*\/\n(?: {2}|export function )(\w+)[<(]/g
+const DOCUMENTED = /\/\*\*((?:(?!\*\/)[^])*)\*\/\n(?: {2}(?:async )?|export function )(\w+)[<(]/g
 
 const methodsOf = type => Object.getOwnPropertyNames(type.prototype).filter(name => name !== 'constructor')
 

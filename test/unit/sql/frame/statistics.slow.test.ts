@@ -99,7 +99,9 @@ test('approxQuantile skips NULL and NaN, also if its selection is distributed', 
     .saveAsParquet('/quantiles')
   const spread = mesh.read.parquet('/quantiles', { tuning: DISTRIBUTED })
   expect(await spread.approxQuantile('x', [1 / 300, 0.5, 1])).toEqual([3.5, 450.5, 900.5])
-  expect(await spread.summary().explain()).toContain('quantile')
+  const selections = (await spread.summary().rdd.steps()).filter(({ what }) => what === 'an inner result')
+  expect(selections).toHaveLength(1)
+  expect(await rowsOf(spread.summary('50%'))).toEqual([['50%', '500.5']])
   await expect(points.approxQuantile('x', [50])).rejects.toThrow('fractions from 0 to 1')
 })
 
@@ -145,16 +147,19 @@ describe('randomSplit', () => {
     expect((await some.count()) + (await others.count())).toBe(3000)
   })
 
-  test('tells different rows with one hash apart, in whatever order they arrive', async () => {
-    const partOf = order =>
-      query(`select if(range % 2 = 0, []::int[], null) as tags from range(200) order by range ${order}`)
-        .randomSplit([1, 1], 7)[0]
-        .groupBy('tags')
-        .count()
-        .orderBy('tags')
-        .collect()
-    expect(await partOf('desc')).toEqual(await partOf('asc'))
-  })
+  test.each(['[]::int[], null', '0::hugeint, -1'])(
+    'tells %s apart, which have one hash, in any order',
+    async values => {
+      const partOf = order =>
+        query(`select if(range % 2 = 0, ${values}) as tags from range(200) order by range ${order}`)
+          .randomSplit([1, 1], 7)[0]
+          .groupBy('tags')
+          .count()
+          .orderBy('tags')
+          .collect()
+      expect(await partOf('desc')).toEqual(await partOf('asc'))
+    },
+  )
 
   let calls = 0
   const changing = udf('DOUBLE', () => calls)
