@@ -289,6 +289,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { compiler: '*' },
     { exact: '*' },
     { tree: '*' },
+    { remedies: 'columns frames remedies' },
   ],
   'src/sql/optimizer': [
     {

@@ -31,6 +31,11 @@ function insert<Value>(input: Input<Value>): Input<{ name: string; value: Value 
   return from(input, async (value, lab) => ({ name: await the.emptyTable.make(lab), value }))
 }
 
+async function showAll(rows: { show(n: number): Promise<void> }): Promise<void> {
+  const log = mock.method(console, 'log', () => {})
+  await rows.show(ALL).finally(() => log.mock.restore())
+}
+
 export const SQL_CASES: Cases = {
   'Mesh.sql': on(
     the.table,
@@ -105,6 +110,12 @@ export const SQL_CASES: Cases = {
   'Table.count': on(overFiles, table => table.count()),
   'Table.first': on(overFiles, table => table.first()),
   'Table.take': on(query, table => table.take(ALL), 'Mesh.sql'),
+  'Table.show': on(
+    from(the.fewRows, (rows, { mesh }) =>
+      mesh.sql('from rows', { tables: { rows: mesh.parallelize(rows) } }),
+    ),
+    showAll,
+  ),
   'Table.columns': on(wide, table => table.columns()),
   'Table.explain': on(overFiles, table => table.explain()),
   'Table.steps': on(overFiles, table => table.steps()),
@@ -143,10 +154,7 @@ export const SQL_CASES: Cases = {
   'FrameActions.explain': on(steps, rows => rows.explain()),
   'FrameActions.show': on(
     from(the.fewRows, (rows, { mesh }) => mesh.parallelize(rows).toDF()),
-    async rows => {
-      const log = mock.method(console, 'log', () => {})
-      await rows.show(ALL).finally(() => log.mock.restore())
-    },
+    showAll,
   ),
 
   'Mesh.newFiles': on(files.directory, (path, lab) =>

@@ -1,24 +1,14 @@
 import { inspect } from 'node:util'
 import { checkArgumentCounts } from '../../rdd/argument-counts.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
-import { ACTION } from '../../rdd/dataset/option-names.ts'
-import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { reportRefusedWrite } from '../../rdd/dataset/watched-write.ts'
 import { checkArguments, mistakeOfCall } from '../../rdd/known-options.ts'
-import { invalid } from '../../rdd/lineage/arguments.ts'
 import { sourcesOf } from '../frame/compiler/step-graph.ts'
 import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'
 import { withHints } from '../frame/pyspark-hints.ts'
 import { cachedSource, frameTable, origins, type FrameContext } from './frame-table.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
-import { queryOf, Table, type ExplainOptions } from './table.ts'
-import { textTable } from './text-table.ts'
-
-/** The options of `DataFrame.show`. */
-export interface ShowOptions extends ActionOptions {
-  /** The number of characters after which a value is cut; false for no limit. @default true, which is 20 */
-  truncate?: boolean | number
-}
+import { queryOf, Table, type ExplainOptions, type ShowOptions } from './table.ts'
 
 const ACTIONS = ['collect', 'toLocalIterator', 'count', 'take', 'first', 'columns'] as const
 const SAVES = ['saveAsTable', 'saveAsParquet', 'saveAsCsv', 'saveAsJsonLines', 'saveToPostgres'] as const
@@ -68,15 +58,9 @@ export abstract class FrameActions<Row extends object> implements AsyncIterable<
     return this.toLocalIterator()
   }
 
-  /** Prints the first `n` rows as a table, with `console.log`. */
-  async show(n = 20, { truncate = true, ...options }: ShowOptions = {}): Promise<void> {
-    const charsMax = truncate === true ? 20 : truncate === false ? Infinity : truncate
-    if (!Number.isInteger(n) || n < 0 || !(charsMax >= 1))
-      throw invalid('show() takes a number of rows, and then options, as in show(5, { truncate: 40 })')
-    const table = frameTable(this.#context, this.#step, { asText: true })
-    const rows = await table.take(n + 1, { name: 'show', ...options })
-    const text = textTable(await table.columns({ signal: options.signal }), rows.slice(0, n), charsMax)
-    console.log(rows.length > n ? `${text}\nonly the first ${n === 1 ? 'row' : `${n} rows`}` : text)
+  /** Prints the first `n` rows as a table, with `console.log`. Numbers and times are never cut. */
+  async show(n?: number, options?: ShowOptions): Promise<void> {
+    await this.rdd.show(n, options)
   }
 
   /** Returns the SQL of the query, followed by its plan. */
@@ -119,12 +103,11 @@ for (const name of [...ACTIONS, ...SAVES]) {
   }
   Object.defineProperty(FrameActions.prototype, name, { value, writable: true, configurable: true })
 }
-const RULES = { ...TABLE_OPTIONS, show: [1, { ...ACTION, truncate: true }] } as const
 for (const name of [...ACTIONS, ...SAVES, 'explain', 'show'] as const)
   checkArguments(
     FrameActions.prototype,
     name,
-    given => mistakeOfCall(given, [RULES[name]]),
+    given => mistakeOfCall(given, [TABLE_OPTIONS[name]]),
     (frame, call) => {
       reportRefusedWrite(partsOf(frame).context.environment, call)
       return name === 'toLocalIterator' ? undefined : Promise.reject(call.error)

@@ -15,7 +15,7 @@ import { stepError, type FrameSource, type FrameStep } from '../frame/compiler/s
 import { withoutLine } from '../parser/source-text.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
-import { withFrameColumns, withNumbersAsText } from '../query/frame-columns.ts'
+import { withFrameColumns } from '../query/frame-columns.ts'
 import { Pins } from '../query/pins.ts'
 import type { BoundQuery } from '../query/query-run.ts'
 import type { SavedFormat } from '../query/saving/saved-formats.ts'
@@ -224,7 +224,7 @@ class FrameQuery extends SqlQuery {
         isBound = true
         const marked = withFrameColumns(query, { numbers, instants, empty, implicit })
         if (this.#resolved.isAlwaysStored) marked.isDeterministic = async () => false
-        return use(this.options.asText === true ? withNumbersAsText(marked) : marked)
+        return use(marked)
       })
     } catch (error) {
       if (error instanceof Error && TOO_LARGE.test(error.message)) throw tooManySteps()

@@ -27,7 +27,7 @@ export function tableSource(name: string, table: Table<object>, cached?: NamedRe
 
 /** The rows of a step, computed once like those of a registered query. */
 export function cachedSource(context: FrameContext, step: FrameStep, isAlwaysStored = false): FrameSource {
-  const table = frameTable(context, { ...step }, {}, { keepsOrder: true, isAlwaysStored })
+  const table = frameTable(context, { ...step }, { keepsOrder: true, isAlwaysStored })
   return tableSource('cached', table, new NamedResult(holdQuery(table), true))
 }
 
@@ -69,7 +69,6 @@ async function acceptedDates(step: FrameStep, options: Options): Promise<QueryOp
 export function frameTable<Row extends object = Record<string, unknown>>(
   context: FrameContext,
   step: FrameStep,
-  options: QueryOptions = {},
   { keepsOrder = false, isAlwaysStored = false } = {},
 ): Table<Row> {
   let text = 'the sources of a DataFrame'
@@ -84,7 +83,7 @@ export function frameTable<Row extends object = Record<string, unknown>>(
     const accepted = await acceptedDates(step, given)
     const query = await frameQuery(
       step,
-      { context, options: { ...accepted, ...options }, keepsOrder, isAlwaysStored, origins },
+      { context, options: accepted, keepsOrder, isAlwaysStored, origins },
       { runsJobs: false, options: ofSources },
     )
     text = query.text

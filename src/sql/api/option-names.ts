@@ -110,6 +110,7 @@ export const TABLE_OPTIONS = {
   columns: [0, { ...ABORT, optimize: true }],
   steps: [0, { ...ABORT, optimize: true, analyze: true }],
   explain: [0, { ...ABORT, optimize: true, analyze: true }],
+  show: [1, { ...ACTION, truncate: true }],
   bytes: [1, { ...ACTION, ...CSV_TEXT }],
   saveToPostgres: [
     2,

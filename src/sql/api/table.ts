@@ -37,6 +37,7 @@ import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { pointZeroFoldersAt } from '../../rdd/dataset/appending.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
+import { textTable } from './text-table.ts'
 import type { FittingName, GivenOptions } from '../../rdd/dataset/save-check.ts'
 import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 import { watchSaves } from '../../rdd/dataset/watched-write.ts'
@@ -50,6 +51,12 @@ export interface ExplainOptions extends Pick<ActionOptions, 'signal' | 'optimize
    * @default false
    */
   analyze?: boolean
+}
+
+/** The options of `show`. */
+export interface ShowOptions extends ActionOptions {
+  /** The number of characters after which a text, list or struct is cut; false for no limit. @default true, which is 20 */
+  truncate?: boolean | number
 }
 
 export type NewQuery = (options: ActionContext['options']) => Promise<SqlQuery>
@@ -231,6 +238,28 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     const [row] = await this.take(1, { name: 'first', ...options })
     if (row === undefined) throw empty('first')
     return row
+  }
+
+  /**
+   * Prints the first `n` rows as a table, with `console.log`. Numbers and times are never cut. An action like
+   * {@link Table.take}; the plan decides whether it shuffles.
+   * @example
+   * await mesh.sql('select 42 as answer').show()
+   */
+  async show(n = 20, { truncate = true, ...options }: ShowOptions = {}): Promise<void> {
+    const charsMax = truncate === true ? 20 : truncate === false ? Infinity : truncate
+    if (!Number.isInteger(n) || n < 0 || !(charsMax >= 1))
+      throw invalid('show() takes a number of rows, and then options, as in show(5, { truncate: 40 })')
+    const shown = (query: SqlQuery, action: ActionContext): Promise<Lineage> =>
+      query.rows(action, n + 1, true)
+    const rows = await this.#restarting(restartable =>
+      this.#derive<Record<string, unknown>>(shown, { isPreview: true, restartable }).take(n + 1, {
+        name: 'show',
+        ...options,
+      }),
+    )
+    const text = textTable(await this.columns({ signal: options.signal }), rows.slice(0, n), charsMax)
+    console.log(rows.length > n ? `${text}\nonly the first ${n === 1 ? 'row' : `${n} rows`}` : text)
   }
 
   /**

@@ -1,7 +1,8 @@
+import { inspect } from 'node:util'
 import { printable } from '../../base/printable.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { cut } from '../../rdd/plan/query-trace.ts'
-import { isNumeric } from '../../rows/types/data-type.ts'
+import { isNumeric, type DataType } from '../../rows/types/data-type.ts'
 import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 
 /** One long value must not make all later rows as long. */
@@ -29,13 +30,31 @@ export function plainPages(given: readonly Column[]): (rows: string[][]) => stri
   }
 }
 
-/** Formats the rows of a query that ran with `asText`. */
+/** The values that are short anyway, and that would mislead without their last digits, exponent or offset. */
+const UNCUT: readonly DataType['kind'][] = [
+  'integer',
+  'float',
+  'decimal',
+  'date',
+  'time',
+  'timetz',
+  'timestamp',
+  'timestamptz',
+  'interval',
+]
+
+/** Formats rows of text. Only a stored result with types that Parquet lacks has other values. */
 export function textTable(
   columns: readonly Column[],
   rows: Record<string, unknown>[],
   charsMax: number,
 ): string {
-  const cellOf = (value: unknown): string =>
-    typeof value === 'string' ? printable(cut(value, charsMax)) : 'NULL'
-  return plainPages(columns)(rows.map(row => columns.map(({ name }) => cellOf(row[name]))))
+  const limits = columns.map(({ type }) => (UNCUT.includes(parseSqlType(type).kind) ? Infinity : charsMax))
+  const cellOf = (value: unknown, at: number): string => {
+    if (value === null) return 'NULL'
+    return printable(
+      cut(typeof value === 'string' ? value : inspect(value, { breakLength: Infinity }), limits[at]),
+    )
+  }
+  return plainPages(columns)(rows.map(row => columns.map(({ name }, at) => cellOf(row[name], at))))
 }

@@ -48,7 +48,11 @@ export function withFrameColumns(
     isField: true,
     isImplicit: implicit.some(({ name }) => name === column.name),
   }))
-  return { ...query, columns, plan: convertedPlan(query, columns, value => value) }
+  const plan: BoundQuery['plan'] = async rowsMax => {
+    const planned = await query.plan(rowsMax)
+    return { ...planned, last: converted(planned.last, columns, value => value) }
+  }
+  return { ...query, columns, plan }
 }
 
 /** Converts the counts and sums of a DataFrame to numbers, for rows that go to JavaScript. */
@@ -61,16 +65,9 @@ export function withNumbers(last: Step): Step {
 }
 
 /** For `show()`, which prints a whole number without `.0`. */
-export function withNumbersAsText(query: BoundQuery): BoundQuery {
-  const columns = query.columns.map(each => (each.type.kind === 'float' ? { ...each, type: VARCHAR } : each))
-  return { ...query, plan: convertedPlan(query, columns, withoutPointZero) }
-}
-
-function convertedPlan(query: BoundQuery, columns: TypedColumn[], prepare: Preparation): BoundQuery['plan'] {
-  return async rowsMax => {
-    const planned = await query.plan(rowsMax)
-    return { ...planned, last: converted(planned.last, columns, prepare) }
-  }
+export function withNumbersAsText(last: Step): Step {
+  const columns = last.columns.map(each => (each.type.kind === 'float' ? { ...each, type: VARCHAR } : each))
+  return converted(last, columns, withoutPointZero)
 }
 
 /** SQL that is applied to a value before its cast. */

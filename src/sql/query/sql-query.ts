@@ -10,7 +10,7 @@ import { origin } from '../../rdd/lineage/builders.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { processTimeZone } from '../../rdd/plan/runtime-env.ts'
 import type { Database } from '../duckdb/database.ts'
-import { receivedType, withNumbers } from './frame-columns.ts'
+import { receivedType, withNumbers, withNumbersAsText } from './frame-columns.ts'
 import { inlinedQuery } from './inlined-query.ts'
 import { mixedJsonWarnings } from './saving/mixed-json-warnings.ts'
 import type { Binding } from './pins.ts'
@@ -322,17 +322,21 @@ export class SqlQuery implements ComputedSource {
     return text
   }
 
-  /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
-  async rows(action: ActionContext, rowsMax?: number): Promise<Lineage> {
+  /**
+   * The lineage of the result rows.
+   * @param rowsMax Only the first `rowsMax` rows are guaranteed.
+   * @param isShown The values are text, as `show()` prints them.
+   */
+  async rows(action: ActionContext, rowsMax?: number, isShown = false): Promise<Lineage> {
     if (this.#storedRows !== undefined) return this.#storedRows
     const planned =
       rowsMax === undefined
         ? this.#forReader(await this.#plan(action), action)
         : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
     const { last, scan } = planned
-    const options = rowOptionsOf(this.options)
+    const options = rowOptionsOf(isShown ? { asText: true } : this.options)
     const { settings } = this.#spec
-    const step = options.asText === true ? last : withNumbers(last)
+    const step = isShown ? withNumbersAsText(last) : options.asText === true ? last : withNumbers(last)
     const lineage = fragmentOf(step, { kind: 'rows', options }, settings)
     lineage.step.gives = 'rows'
     const plain = scan && step.sql === last.sql && plainScanOf(scan, last, options, settings)

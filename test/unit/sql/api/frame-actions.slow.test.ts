@@ -196,6 +196,24 @@ describe('actions', () => {
     expect(log.mock.calls).toEqual([[' n  text\n 1  \\x1b[2J…\n20  NULL\nonly the first 2 rows']])
   })
 
+  test('a query has show() too, which keeps its order and its stored rows, and cuts no time or number', async () => {
+    using log = vi.spyOn(console, 'log').mockReturnValue()
+    const whole = mesh.sql(`select timestamptz '2026-03-01 06:10:00.5Z' as t, -1.2345678901234567e-105 as x`)
+    await whole.show()
+    await whole.toDF().show()
+    await mesh.sql(`select cents::double as cents from '/sales.csv' order by 1 desc`, { tuning }).show(1)
+    const drawn = mesh.sql('select uuid()::varchar as id').cache()
+    const { id } = await drawn.first()
+    await drawn.show(1, { truncate: false })
+    const greatest = await mesh.sql(`select max(cents) as n from '/sales.csv'`).first()
+    expect(log.mock.calls.map(([text]) => text.split(/\n */)[1])).toEqual([
+      '2026-03-01 06:10:00.5+00  -1.2345678901234567e-105',
+      '2026-03-01 06:10:00.5+00  -1.2345678901234567e-105',
+      String(greatest.n),
+      id,
+    ])
+  })
+
   test('explain() has the SQL and the plan, and printing a DataFrame runs nothing', async () => {
     expect(await totals.explain()).toMatch(/^SELECT [^]*GROUP BY[^]*\n\n1\. /)
     const missing = await Promise.resolve(mesh.read.table('nope').limit(1))
