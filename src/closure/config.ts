@@ -8,8 +8,9 @@ export const closureLimits = {
   /** A larger closure causes a warning. */
   warnBytes: 64 << 10,
   /**
-   * The maximum number of functions, instances and nested containers. Flat rows do not count, because `maxBytes` bounds
-   * them. More suggests that a whole program was captured by accident. It also bounds recursion depth.
+   * The maximum number of functions, instances and nested containers. Flat rows and the parts of a package's instance
+   * do not count, because `maxBytes` bounds them. More suggests that a whole program was captured by accident.
+   * It also bounds recursion depth.
    */
   maxNodes: 1000,
   /** The capacity of the cache of parsed function sources. */

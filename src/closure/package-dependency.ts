@@ -6,6 +6,8 @@ export interface PackageDependency {
   version?: string
   /** The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it. */
   root?: string
+  /** A closure names a class that the package does not export, which a peer of 0.8.0 cannot find. */
+  hasInnerClasses?: true
   /** Only in plans of 0.8.0 and earlier, which can do without the package on a peer that it does not fit. */
   isOptional?: true
 }

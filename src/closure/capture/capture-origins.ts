@@ -1,23 +1,24 @@
 import { types } from 'node:util'
 import { builtinReference, type Reference } from '../builtin-references.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
-import { inspector, isNodeScript, scriptFile } from '../function-inspector.ts'
+import { hasRenamedMethods, withPublicMethods } from '../classes/private-members.ts'
+import { isNodeScript, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
 import { isCommandLine } from '../own-library.ts'
+import { innerClass } from '../packages/inner-classes.ts'
 import { packageExport, type PackageReference } from '../packages/package-exports.ts'
 import { packagesOf, realPath, type PackageFolder } from '../packages/package-files.ts'
 import { importedName, indexScopesOf, indexCallerScopes } from '../program/scope-index.ts'
-import { functionLocation } from './function-location.ts'
-import { obstacleReasons, refusal } from './refusal.ts'
+import { obstacleReasons } from './refusal.ts'
 import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../value-shape.ts'
 
 const packageNames = new WeakMap<Function, PackageReference>()
+const renamedSources = new WeakMap<FunctionSource, FunctionSource>()
 
 /**
  * Tells the capturers whether a function or class belongs to the user, a package or Node. Only user code is copied; the
- * rest is serialized by name, and refused if it has no public one. Instances whose state cannot be read, such as
- * #private fields, are refused too.
+ * rest is serialized by name, and refused if it has none.
  */
 export class CaptureOrigins {
   readonly #cursor: CaptureCursor
@@ -27,6 +28,8 @@ export class CaptureOrigins {
   /** The user functions seen so far, and how many of them have had their scopes indexed. */
   readonly #functions: readonly Function[]
   #indexed = 0
+  /** The classes of packages whose instances were seen. Their text need not begin with `class`. */
+  readonly #instantiated = new Set<Function>()
 
   constructor(cursor: CaptureCursor, functions: readonly Function[]) {
     this.#cursor = cursor
@@ -53,48 +56,6 @@ export class CaptureOrigins {
     return isNativeText(textOf(constructor)) ? constructor.name : undefined
   }
 
-  /** Refuses an instance with state that cannot be copied: Node's internals, a package's hidden fields, #private. */
-  checkClasses(value: object, proto: object, usual: string): void {
-    for (let p: object | null = proto; p !== null; p = Object.getPrototypeOf(p) as object | null) {
-      const name = this.builtinPrototype(p)
-      if (name !== undefined) {
-        if (
-          name === 'Object' ||
-          isDefaultPrototype(name, usual) ||
-          (usual === 'Error' && name.endsWith('Error'))
-        )
-          continue
-        this.refuseInstance(value)
-      }
-      const constructor = ownConstructor(p)
-      if (constructor === undefined) continue
-      const url = inspector().locate(constructor)?.url ?? ''
-      if (isNodeScript(url)) this.refuseInstance(value)
-      const text = textOf(constructor)
-      // A constructor function has no #private state. It is serialized by name, so it need not parse in strict mode.
-      const packaged = this.packaged(constructor, url)
-      if (packaged !== undefined && usual === 'Object') this.#refuseHidden(value, packaged.package)
-      if (packaged !== undefined && !text.startsWith('class')) continue
-      if (this.parse(constructor, text).privateInstances) {
-        this.#cursor.refuse(
-          `it is an instance of ${constructor.name}, whose #private state cannot be copied; ` +
-            'capture the values it is made from and make it inside the function',
-        )
-      }
-    }
-  }
-
-  /** Refuses a package's object that has non-enumerable properties, which indicate internal state. */
-  #refuseHidden(value: object, from: string): void {
-    for (const [name, { enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
-      if (enumerable === true) continue
-      this.#cursor.refuse(
-        `it was made by the package "${from}", which has a hidden property in it (${name}) that cannot be copied; ` +
-          'make it inside the function, as in mapPartitions()',
-      )
-    }
-  }
-
   refuseInstance(value: object): never {
     return this.#cursor.refuse(
       `it is ${instanceName(value)}, which lives only in this process; ` +
@@ -108,9 +69,9 @@ export class CaptureOrigins {
   }
 
   /**
-   * Returns the export name of a package's function; undefined for a user function.
+   * Returns the name of a package's function or class; undefined for a user function.
    * @param url of the script that defines the function
-   * @throws CLOSURE_REFUSED for a function of a package or of Node that has no public name
+   * @throws CLOSURE_REFUSED for a function of a package or of Node that workers cannot find
    */
   packaged(fn: Function, url: string): PackageReference | undefined {
     if (isRequire(fn))
@@ -122,26 +83,49 @@ export class CaptureOrigins {
         'it is a function inside Node that other peers cannot find by name; wrap it in one of your own',
       )
     }
-    if (!url.includes('/node_modules/')) return undefined
-    const file = scriptFile(url)
-    // Commands such as `shoal chaos` pass functions of their own to jobs.
-    if (isCommandLine(file)) return undefined
-    const folders = packagesOf(file)
-    const owner = folders.at(-1)
+    const owner = packageOf(url)
     if (owner === undefined) return undefined
-    const found = packageNames.get(fn) ?? this.#packageName(fn, file, folders)
-    if (found !== undefined) {
-      packageNames.set(fn, found)
-      return found
-    }
+    const found = this.#nameIn(owner, fn, url)
+    if (found !== undefined) return found
     this.#cursor.refuse(
       `it is a function of the package "${owner.name}" that the package does not export, so no other peer can find it; ` +
         'make it inside the function from what the package exports, or use what it computes',
     )
   }
 
+  /** @throws CLOSURE_REFUSED if an instance has a package's class that workers cannot find */
+  nameClassOfInstance(type: Function, url: string): void {
+    this.#instantiated.add(type)
+    const owner = packageOf(url)
+    if (owner === undefined || this.#nameIn(owner, type, url) !== undefined) return
+    this.#cursor.refuse(
+      `it is an instance of ${type.name || 'a class'}, which no export of the package "${owner.name}" leads to, so no ` +
+        'other peer can find the class; capture the values it is made from and make it inside the function',
+    )
+  }
+
+  /** Whether a package exports one of its functions. */
+  isExported(fn: Function, url: string): boolean {
+    return this.#exportName(fn, url) !== undefined
+  }
+
+  #nameIn(owner: PackageFolder, fn: Function, url: string): PackageReference | undefined {
+    const exported = this.#exportName(fn, url)
+    if (exported !== undefined) return exported
+    const isClass = this.#instantiated.has(fn) || /^class\b/.test(textOf(fn))
+    // Peers have a build of Shoal with other variables.
+    return isClass && owner.name !== 'shoal' ? innerClass(fn, scriptFile(url), owner) : undefined
+  }
+
+  #exportName(fn: Function, url: string): PackageReference | undefined {
+    const found = packageNames.get(fn) ?? this.#searchExports(fn, scriptFile(url))
+    if (found !== undefined) packageNames.set(fn, found)
+    return found
+  }
+
   /** Tries the program's imports first, because searching the package's exports loads modules. */
-  #packageName(fn: Function, file: string, folders: readonly PackageFolder[]): PackageReference | undefined {
+  #searchExports(fn: Function, file: string): PackageReference | undefined {
+    const folders = packagesOf(file)
     indexScopesOf(this.#functions.slice(this.#indexed))
     this.#indexed = this.#functions.length
     const made = realPath(folders.at(-1)!.root)
@@ -158,7 +142,12 @@ export class CaptureOrigins {
    */
   parse(fn: Function, text: string): FunctionSource {
     try {
-      return functionSource(text)
+      const source = functionSource(text)
+      if (!hasRenamedMethods(fn)) return source
+      return renamedSources.getOrInsertComputed(source, () => ({
+        ...source,
+        text: withPublicMethods(source.text),
+      }))
     } catch (error) {
       if (/^(async\s*)?\*?\s*#/.test(text)) this.#cursor.refuse(obstacleReasons.private)
       return this.#cursor.refuse(
@@ -167,6 +156,14 @@ export class CaptureOrigins {
       )
     }
   }
+}
+
+/** The package that a script belongs to; undefined for the user's code. */
+export function packageOf(url: string): PackageFolder | undefined {
+  if (!url.includes('/node_modules/')) return undefined
+  const file = scriptFile(url)
+  // Commands such as `shoal chaos` pass functions of their own to jobs.
+  return isCommandLine(file) ? undefined : packagesOf(file).at(-1)
 }
 
 /** Each module has a `require` of its own, from Node or from a test runner. */
@@ -181,29 +178,4 @@ function isRequire(fn: Function): boolean {
 export function isDefaultPrototype(name: string, usual: string): boolean {
   if (usual === 'Boxed') return /^(Number|String|Boolean|BigInt)$/.test(name)
   return name === usual.slice(usual.lastIndexOf('.') + 1)
-}
-
-/**
- * Checks that instances can be rebuilt from the prototype and their own fields.
- * @throws CLOSURE_REFUSED for a non-class, a class with #private state, or a subclass of a native class
- */
-export function checkSerializableClass(type: Function): void {
-  const site = { operator: 'registerClass', location: functionLocation(type) }
-  const prototype: unknown = type.prototype
-  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is not a class')
-  for (
-    let at: unknown = type;
-    typeof at === 'function' && at !== Function.prototype;
-    at = Object.getPrototypeOf(at)
-  ) {
-    const text = textOf(at)
-    if (isNativeText(text)) {
-      const reason = `instances of ${type.name} have native state, inherited from ${at.name}; use an ordinary class with a field for it`
-      throw refusal(site, '', reason)
-    }
-    if (text.startsWith('class') && functionSource(text).privateInstances) {
-      const reason = `instances of ${at.name} have #private state, which cannot be read; use fields with names`
-      throw refusal(site, '', reason)
-    }
-  }
 }

@@ -1,30 +1,19 @@
 import { types } from 'node:util'
 import { hasCode, type ShoalError } from '../../base/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
-import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
+import { ObjectCapturer } from './capture-object.ts'
+import { CaptureOrigins } from './capture-origins.ts'
 import { CaptureCursor, type Position } from './capture-cursor.ts'
-import type { CapturedClosure, Node, ObjectParts, Primitive, Property, Value } from '../closure-graph.ts'
+import type { CapturedClosure, Node, Primitive, Value } from '../closure-graph.ts'
 import { closureLimits } from '../config.ts'
-import { isCopiedByMember } from '../imported-values.ts'
+import { InstanceChecks } from './instance-checks.ts'
 import { CaptureTrace, linkClosures } from './link-closures.ts'
-import { rebuildable, describeUnserializable } from '../native-objects.ts'
-import { isLiveAccessor, keysOfNative, keysOfView, namedKeys, ownKeys } from './own-properties.ts'
 import { textsOf, withInferredNames } from './environment-reads.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { SharedHandle } from '../shared-handle.ts'
-import {
-  isObject,
-  isRow,
-  ownConstructor,
-  pathStep,
-  shortly,
-  symbolValue,
-  viewName,
-  type SymbolValue,
-} from '../value-shape.ts'
-import { packagesInBytes } from '../package-dependency.ts'
+import { isObject, isRow, symbolValue, type SymbolValue } from '../value-shape.ts'
 
 /**
  * *Capturing* converts a function to plain data: its source and, recursively, the current values of the variables that
@@ -75,6 +64,8 @@ export interface CaptureFailure {
   isOversized: boolean
   /** From the refused value up to the root. `byVariable`: this value holds the previous one in a free variable. */
   chain: { value: unknown; byVariable: boolean }[]
+  /** The same for the first instance whose class has private methods or is not exported. Empty if there is none. */
+  instanceChain: CaptureFailure['chain']
   /** The user functions seen before the error. */
   functions: readonly Function[]
 }
@@ -98,9 +89,6 @@ export interface TracedClosure extends CapturedClosure {
   trace: CaptureTrace
 }
 
-/** A partial view of a larger buffer copies only its range: the rest may be huge, or a pool of unrelated bytes. */
-const SHARED_BUFFER_BYTES_MAX = 4096
-
 /** The estimated overhead of a node or value. The size limit need not be exact. */
 const OVERHEAD_BYTES = 8
 
@@ -111,12 +99,16 @@ interface Pending {
   make: () => Node
   position: Position
   holder: Pending | undefined
+  /** It is a package's instance or a part of one, such as a node of a tree. */
+  isOfPackage: boolean
 }
 
 class Capturer {
   readonly #cursor: CaptureCursor
   readonly #origins: CaptureOrigins
   readonly #functions: FunctionCapturer
+  readonly #objects: ObjectCapturer
+  readonly #instances: InstanceChecks
   readonly #classes: ReadonlyMap<Function, string> | undefined
   readonly #trace = new CaptureTrace()
   readonly #ids = this.#trace.ids
@@ -125,7 +117,7 @@ class Capturer {
   /** The value or symbol being added, in case it is refused. */
   #leaf: unknown
   readonly #nameOf: NameOf | undefined
-  readonly #prototypes = new Set<object>()
+  #firstWithInternals: Pending | undefined
   readonly #nodes: Node[] = []
   readonly #shared = new Set<SharedHandle>()
   /** An explicit stack, because recursion could overflow on deeply nested data. */
@@ -139,13 +131,25 @@ class Capturer {
       options.maxNodes ?? closureLimits.maxNodes,
     )
     this.#origins = new CaptureOrigins(this.#cursor, this.#trace.functions)
+    this.#instances = new InstanceChecks(this.#cursor, this.#origins, type => nameOf?.(type) !== undefined)
+    this.#objects = new ObjectCapturer(
+      {
+        value: this.#value.bind(this),
+        symbol: this.#symbol.bind(this),
+        node: this.#node.bind(this),
+        addPackages: packages => this.#functions.packages.push(...packages),
+        checkInstance: this.#checkInstance.bind(this),
+      },
+      this.#cursor,
+      this.#origins,
+    )
     const graph: CaptureGraph = {
       globals: options.globals,
       files: options.runtimeEnv?.files,
       value: this.#value.bind(this),
-      properties: this.#properties.bind(this),
-      exports: this.#exports.bind(this),
-      read: this.#read.bind(this),
+      properties: this.#objects.properties.bind(this.#objects),
+      exports: this.#objects.exports.bind(this.#objects),
+      read: this.#objects.read.bind(this.#objects),
       packaged: this.#packaged.bind(this),
       probe: value => capture(value),
     }
@@ -180,12 +184,21 @@ class Capturer {
   }
 
   refused(error: CaptureFailure['error']): CaptureFailure {
-    const chain: CaptureFailure['chain'] =
-      this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
-    let inner = this.#cursor.position()
-    for (let at = this.#holder; at !== undefined; inner = at.position, at = at.holder)
-      chain.push({ value: at.value, byVariable: CaptureCursor.isThroughVariable(at.position, inner) })
-    return { error, chain, isOversized: this.#cursor.isOversized, functions: this.#trace.functions }
+    const leaf = this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
+    const instance = this.#firstWithInternals
+    return {
+      error,
+      chain: [...leaf, ...chainFrom(this.#holder, this.#cursor.position())],
+      instanceChain: instance === undefined ? [] : chainFrom(instance, instance.position),
+      isOversized: this.#cursor.isOversized,
+      functions: this.#trace.functions,
+    }
+  }
+
+  #checkInstance(value: object, proto: object, usual: string): void {
+    const { isOfPackage, hasInternals } = this.#instances.check(value, proto, usual)
+    if (isOfPackage && this.#holder !== undefined) this.#holder.isOfPackage = true
+    if (hasInternals) this.#firstWithInternals ??= this.#holder
   }
 
   /** @param isOnlyCalled If the value is a function, its identity and properties are never observed. */
@@ -207,7 +220,7 @@ class Capturer {
         declared === undefined ? this.#functions.capture(value) : { kind: 'declared', id: declared },
       )
     }
-    return this.#node(value, () => this.#object(value))
+    return this.#node(value, () => this.#objects.capture(value))
   }
 
   /** @param key Identifies the value in the node table. */
@@ -220,16 +233,16 @@ class Capturer {
   }
 
   #packaged(given: PackageReference, value: unknown): Node {
-    this.#charge(given.package.length + given.path.join('.').length)
+    this.#cursor.charge(given.package.length + given.path.join('.').length)
     const name = capturedName(given, value)
     this.#functions.packages.push(...dependenciesOf(name))
     return { kind: 'package', ...name }
   }
 
   #primitive(value: Primitive): Value {
-    if (typeof value === 'string') this.#charge(Buffer.byteLength(value) + OVERHEAD_BYTES)
-    else if (typeof value === 'bigint') this.#charge(value.toString(16).length + OVERHEAD_BYTES)
-    else this.#charge(OVERHEAD_BYTES)
+    if (typeof value === 'string') this.#cursor.charge(Buffer.byteLength(value) + OVERHEAD_BYTES)
+    else if (typeof value === 'bigint') this.#cursor.charge(value.toString(16).length + OVERHEAD_BYTES)
+    else this.#cursor.charge(OVERHEAD_BYTES)
     return { kind: 'primitive', value }
   }
 
@@ -237,7 +250,7 @@ class Capturer {
     const value = symbolValue(symbol)
     if (value === undefined) {
       this.#leaf = symbol
-      this.#refuse(`it is ${String(symbol)}, which exists only in this process; use Symbol.for(key)`)
+      this.#cursor.refuse(`it is ${String(symbol)}, which exists only in this process; use Symbol.for(key)`)
     }
     return value
   }
@@ -259,187 +272,27 @@ class Capturer {
     this.#ids.set(value, id)
     this.#leaf = value
     // Charged before iterating, because a sparse array can have a huge length.
-    this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
-    this.#cursor.countNode(isRow(value))
+    this.#cursor.charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
+    const isOfPackage = this.#holder?.isOfPackage === true && typeof value !== 'function'
+    this.#cursor.countNode(isOfPackage || isRow(value))
     this.#leaf = undefined
     this.#nodes.push({ kind: 'object', properties: [] })
-    this.#pending.push({ id, value, make, position: this.#cursor.position(), holder: this.#holder })
+    this.#pending.push({
+      id,
+      value,
+      make,
+      position: this.#cursor.position(),
+      holder: this.#holder,
+      isOfPackage,
+    })
     return { kind: 'node', id }
   }
+}
 
-  #object(value: object): Node {
-    const bad = describeUnserializable(value)
-    if (bad !== undefined) this.#refuse(`it is ${bad.what}; ${bad.advice}`)
-    if (types.isModuleNamespaceObject(value)) return this.#namespace(value)
-    const constructor = ownConstructor(value)
-    if (constructor !== undefined) {
-      return {
-        kind: 'prototype-of',
-        constructor: this.#within('.constructor', () => this.#value(constructor)),
-      }
-    }
-    if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) return this.#bytes(value)
-    if (Array.isArray(value)) return this.#array(value)
-    if (types.isMap(value)) {
-      const entries: [Value, Value][] = []
-      for (const [key, item] of Map.prototype.entries.call(value)) {
-        entries.push([
-          this.#within('.keys()', () => this.#value(key)),
-          this.#within(`.get(${shortly(key)})`, () => this.#value(item)),
-        ])
-      }
-      return { kind: 'map', entries, ...this.#parts(value, 'Map') }
-    }
-    if (types.isSet(value)) {
-      const items: Value[] = []
-      for (const item of Set.prototype.values.call(value))
-        items.push(this.#within('.values()', () => this.#value(item)))
-      return { kind: 'set', items, ...this.#parts(value, 'Set') }
-    }
-    if (types.isNativeError(value)) return this.#error(value)
-    for (const [name, rebuild] of rebuildable) {
-      if (!rebuild.matches(value)) continue
-      const args = rebuild.describe(value)
-      for (const arg of args) this.#primitive(arg)
-      return { kind: 'native', constructor: name, args, ...this.#parts(value, name, keysOfNative(value)) }
-    }
-    return { kind: 'object', ...this.#parts(value, 'Object') }
-  }
-
-  #array(value: unknown[]): Node {
-    const items: Value[] = []
-    for (let i = 0; i < value.length; i++) {
-      items.push(i in value ? this.#within(`[${i}]`, () => this.#value(value[i])) : { kind: 'hole' })
-    }
-    return { kind: 'array', items, ...this.#parts(value, 'Array', namedKeys(value)) }
-  }
-
-  #bytes(value: ArrayBufferView | ArrayBufferLike): Node {
-    const isView = ArrayBuffer.isView(value)
-    this.#functions.packages.push(...(packagesInBytes.get(value) ?? []))
-    if (isView && types.isSharedArrayBuffer(value.buffer)) {
-      this.#refuse('it is shared memory; peers share none; copy it into an ordinary array first')
-    }
-    const view = Buffer.isBuffer(value) ? 'Buffer' : isView ? viewName(value) : 'ArrayBuffer'
-    const proto = this.#origins.builtinPrototype(Object.getPrototypeOf(value) as object)
-    if (proto !== view) this.#refuse(`it is of a subclass of ${view}, of which only the bytes can be copied`)
-    if (isView) {
-      const { byteOffset, byteLength } = value
-      const properties = this.#properties(value, keysOfView(value))
-      const isWhole = byteLength === value.buffer.byteLength
-      if (isWhole || value.buffer.byteLength <= SHARED_BUFFER_BYTES_MAX)
-        return { kind: 'view', view, buffer: this.#value(value.buffer), byteOffset, byteLength, properties }
-      const part = value.buffer.slice(byteOffset, byteOffset + byteLength)
-      return { kind: 'view', view, buffer: this.#value(part), byteOffset: 0, byteLength, properties }
-    }
-    this.#charge(value.byteLength)
-    return { kind: 'bytes', view, bytes: new Uint8Array(value).slice() }
-  }
-
-  #error(value: Error): Node {
-    const standard = ['message', 'stack', 'cause', 'errors'].filter(
-      key => Object.hasOwn(value, key) && !Object.prototype.propertyIsEnumerable.call(value, key),
-    )
-    const parts = this.#parts(
-      value,
-      'Error',
-      ownKeys(value).filter(key => !standard.some(each => each === key)),
-    )
-    for (const key of standard) {
-      parts.properties.push({
-        key,
-        value: this.#within(`.${key}`, () => this.#value(Reflect.get(value, key))),
-      })
-    }
-    return { kind: 'error', ...parts }
-  }
-
-  /** Captures own properties, and the prototype unless it is the default for this kind of object. */
-  #parts(value: object, usual: string, keys = ownKeys(value)): ObjectParts {
-    const proto = this.#proto(value, usual)
-    const properties = this.#properties(value, keys, this.#prototypes.has(value))
-    return proto === undefined ? { properties } : { proto, properties }
-  }
-
-  /** @param isPrototype Its getters expect an instance, so they cannot be read here. */
-  #properties(holder: object, keys: readonly (string | symbol)[], isPrototype = false): Property[] {
-    const properties: Property[] = []
-    for (const key of keys) {
-      const { enumerable, get, set } = { ...Object.getOwnPropertyDescriptor(holder, key) }
-      this.#within(pathStep(key), () => {
-        if (typeof key === 'string') this.#charge(key.length)
-        const named = {
-          key: typeof key === 'symbol' ? this.#symbol(key) : key,
-          ...(!enumerable && { hidden: true as const }),
-        }
-        const isLive = isPrototype ? (get ?? set) !== undefined : isLiveAccessor(get, set)
-        if (!isLive && set !== undefined)
-          this.#cursor.warn(
-            `the accessor ${String(key)} is read once, and tasks get a plain property; use methods`,
-          )
-        const content = isLive
-          ? { value: this.#value(get), setter: this.#value(set) }
-          : { value: this.#value(this.#read(holder, key)) }
-        properties.push({ ...named, ...content })
-      })
-    }
-    return properties
-  }
-
-  #read(holder: object, key: string | symbol): unknown {
-    try {
-      return Reflect.get(holder, key)
-    } catch (error) {
-      return this.#refuse(`reading it threw ${String(error)}`, error)
-    }
-  }
-
-  #proto(value: object, usual: string): Value | undefined {
-    const proto = Object.getPrototypeOf(value) as object | null
-    if (proto === null) return this.#primitive(null)
-    const name = this.#origins.builtinPrototype(proto)
-    if (name !== undefined && isDefaultPrototype(name, usual)) return undefined
-    // Built-in error classes (TypeError) are serialized by name. Other built-in objects have hidden state.
-    if (name !== undefined) {
-      if (usual !== 'Error' || !name.endsWith('Error')) this.#origins.refuseInstance(value)
-      return this.#origins.reference(proto) ?? { kind: 'global', path: [name, 'prototype'] }
-    }
-    if (!this.#ids.has(proto)) this.#origins.checkClasses(value, proto, usual)
-    this.#prototypes.add(proto)
-    return this.#within('.__proto__', () => this.#value(proto))
-  }
-
-  #exports(namespace: object, paths: readonly string[][]): Value {
-    return this.#node({}, () => this.#namespace(namespace, paths))
-  }
-
-  #namespace(namespace: object, paths: readonly string[][] = Object.keys(namespace).map(key => [key])): Node {
-    const properties: Property[] = []
-    for (const [key, ofKey] of Map.groupBy(paths, path => path[0]!)) {
-      if (!(key in namespace)) continue
-      this.#within(`.${key}`, () => {
-        const member = this.#read(namespace, key)
-        const rest = ofKey.map(path => path.slice(1))
-        // In CommonJS and in bundles, an imported namespace is itself a member: `z.string()` becomes `zod_1.z.string()`.
-        const isNested =
-          isCopiedByMember('', member) &&
-          (types.isModuleNamespaceObject(member) || Object.hasOwn(member, '__esModule')) &&
-          rest.every(path => path.length > 0)
-        properties.push({ key, value: isNested ? this.#exports(member, rest) : this.#value(member) })
-      })
-    }
-    return { kind: 'object', properties }
-  }
-
-  #charge(bytes: number): void {
-    this.#cursor.charge(bytes)
-  }
-
-  #within<T>(part: string, act: () => T): T {
-    return this.#cursor.within(part, act)
-  }
-
-  #refuse(reason: string, cause?: unknown): never {
-    return this.#cursor.refuse(reason, cause)
-  }
+/** From a value up to the root. @param inner The position within that value. */
+function chainFrom(last: Pending | undefined, inner: Position): CaptureFailure['chain'] {
+  const chain: CaptureFailure['chain'] = []
+  for (let at = last; at !== undefined; inner = at.position, at = at.holder)
+    chain.push({ value: at.value, byVariable: CaptureCursor.isThroughVariable(at.position, inner) })
+  return chain
 }

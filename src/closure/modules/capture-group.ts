@@ -149,13 +149,23 @@ export class CaptureGroup {
       const refused = result.isOversized
         ? attempt({ maxBytes: SEARCH_FACTOR * maxBytes, maxNodes: SEARCH_FACTOR * maxNodes })
         : result
-      if (!('error' in refused) || refused.isOversized) throw result.error
-      indexScopesOf(refused.functions)
-      if (this.#nameCause(refused)) continue
-      indexScopesOf(refused.chain.flatMap(({ value }) => functionsIn(value)))
-      indexCallerScopes()
-      if (!this.#nameCause(refused)) throw advised(refused, copied)
+      if ('error' in refused && !refused.isOversized) {
+        if (!this.#findAndName(refused)) throw advised(refused, copied)
+        continue
+      }
+      // A model that is too large for a closure still works if workers can make it, as one with #private fields does.
+      const chain = result.instanceChain
+      if (chain.length === 0 || !this.#findAndName({ ...result, chain })) throw result.error
     }
+  }
+
+  /** Like `#nameCause`, after indexing the scopes that may have a name for the cause, the cheapest first. */
+  #findAndName(refused: CaptureFailure): boolean {
+    indexScopesOf(refused.functions)
+    if (this.#nameCause(refused)) return true
+    indexScopesOf(refused.chain.flatMap(({ value }) => functionsIn(value)))
+    indexCallerScopes()
+    return this.#nameCause(refused)
   }
 
   #nameOf(value: unknown): ImportedName | PackageReference | undefined {

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { relative } from 'node:path'
+import { relative, sep } from 'node:path'
 import { types } from 'node:util'
 import { inspector } from '../function-inspector.ts'
 import {
@@ -11,6 +11,7 @@ import {
   subpathOf,
   type LoadedAs,
   type Manifest,
+  type PackageFolder,
 } from './package-files.ts'
 import { isObject } from '../value-shape.ts'
 
@@ -22,7 +23,7 @@ export interface PackageReference {
   /** '.' or './fp', as in `exports` of its package.json. */
   subpath: string
   as: LoadedAs
-  /** The names that lead from the module's exports to the value; none for `module.exports` itself. */
+  /** The names that lead from the module's exports to the value; none for `module.exports` itself. `inner-classes.ts` adds other steps. */
   path: string[]
   /** The package's real folder in the program, and the module's file within it. Absent in closures from 0.2.0. */
   place?: { root: string; file: string }
@@ -95,19 +96,30 @@ export function packageModule(file: string): PackageReference | undefined {
 }
 
 function search(value: object, file: string, name: string, root: string): PackageReference | undefined {
+  for (const [entry, index] of entryIndexes(file, { name, root })) {
+    const path = index.get(value)
+    if (path !== undefined) return { ...entry, path }
+  }
+  return undefined
+}
+
+/**
+ * Yields each entry point of a package with its exports. Loaded modules come first, because loading another runs its code.
+ * @param file A file that a subpath pattern may export.
+ */
+export function* entryIndexes(
+  file: string,
+  { name, root }: PackageFolder,
+): Generator<[entry: Omit<PackageReference, 'path'>, exports: Index]> {
   const manifest = readManifest(root)
-  if (manifest === undefined) return undefined
+  if (manifest === undefined) return
   const entries = new Map(entriesOf(root, manifest, file))
-  // Loaded modules first, because loading another runs its code.
   const loaded = [...entries.keys()].filter(file => inspector().isLoaded(file))
   const others = [...entries.keys()].filter(entry => !loaded.includes(entry)).slice(0, LOADS_MAX)
   for (const entry of [...loaded, ...others]) {
-    const path = indexOf(entry).get(value)
-    if (path === undefined) continue
     const place = { root: realPath(root), file: relative(root, entry) }
-    return { package: name, version: manifest.version, ...entries.get(entry)!, path, place }
+    yield [{ package: name, version: manifest.version, ...entries.get(entry)!, place }, indexOf(entry)]
   }
-  return undefined
 }
 
 /** Requires a module. If it is already loaded, the exports are the same objects that `import` returns. */
@@ -135,6 +147,12 @@ export function requiredModule(file: string): { exports: unknown } | undefined {
   return load.cache[file]
 }
 
+/** The exports of the loaded CommonJS modules in a folder. */
+export function requiredExportsIn(folder: string): Set<unknown> {
+  const files = Object.keys(load.cache).filter(file => file.startsWith(folder + sep))
+  return new Set(files.map(file => requiredModule(file)?.exports))
+}
+
 /** Maps nested values to their paths. The search is breadth first, so the first of the shortest paths wins. */
 export function memberIndex(exports: unknown): Index {
   const index: Index = new Map()
@@ -151,7 +169,8 @@ export function memberIndex(exports: unknown): Index {
   return index
 }
 
-function* membersOf(value: object, isModule: boolean): Generator<[string, unknown]> {
+/** The data properties of a value, and of a module also its getters. */
+export function* membersOf(value: object, isModule: boolean): Generator<[string, unknown]> {
   for (const [name, descriptor] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
     if (name === 'module.exports' || name === 'caller' || name === 'arguments') continue
     if ('value' in descriptor) yield [name, descriptor.value]

@@ -4,6 +4,7 @@ import { ShoalError } from '../../base/index.ts'
 import { portableBelow, portablePath } from '../../base/machine-paths.ts'
 import { withPlugAndPlayAdvice } from '../../base/process/plug-and-play.ts'
 import { LIBRARY_ROOT } from '../own-library.ts'
+import { innerClassAt, innerClassName } from './inner-classes.ts'
 import { moduleExports, type PackageReference } from './package-exports.ts'
 import {
   entryFile,
@@ -74,7 +75,8 @@ export class Packages {
   named(name: PackageReference): unknown {
     if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
     const file = this.fileOf(name)
-    const imported = memberAt(namespaces.get(file), name.path)
+    const valueAt = innerClassName(name.path) === undefined ? memberAt : innerClassAt
+    const imported = valueAt(namespaces.get(file), name.path)
     if (imported !== undefined) return imported.value
     let exports: unknown
     try {
@@ -87,7 +89,7 @@ export class Packages {
         cause,
       })
     }
-    return (memberAt(exports, name.path) ?? this.#throwMissingExport(name)).value
+    return (valueAt(exports, name.path) ?? this.#throwMissingExport(name)).value
   }
 
   /** Imports the module if `named` cannot load it synchronously, as with a top-level await. */
@@ -112,11 +114,16 @@ export class Packages {
   #throwMissingExport(named: PackageReference): never {
     const { package: name, version, subpath, path } = named
     const { root, manifest } = this.#locate(named)
+    const inner = innerClassName(path)
+    const lack =
+      inner === undefined
+        ? `${[name + subpath.slice(1), ...path].join('.')}, which version ${version} has: install that`
+        : `class ${inner} where the program has found it in version ${version}: ` +
+          'capture the values that its instances are made from, and make them inside the function'
     throw new ShoalError(
       'PACKAGE_MISSING',
       { package: name, peer: '', wanted: version, have: manifest.version },
-      `version ${manifest.version} of ${name} in ${root} has no ${[name + subpath.slice(1), ...path].join('.')}, ` +
-        `which version ${version} has: install that`,
+      `version ${manifest.version} of ${name} in ${root} has no ${lack}`,
     )
   }
 
@@ -216,8 +223,14 @@ export function capturedName(name: PackageReference, value: unknown): PackageRef
 }
 
 /** Every peer has Shoal itself. */
-export function dependenciesOf({ package: name, version, place }: PackageReference): PackageDependency[] {
-  return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
+export function dependenciesOf({
+  package: name,
+  version,
+  path,
+  place,
+}: PackageReference): PackageDependency[] {
+  const inner = innerClassName(path) !== undefined && { hasInnerClasses: true as const }
+  return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }), ...inner }]
 }
 
 /** The dependency for `import(name)` from a directory. Workspaces are not shipped, so they get no root. */
@@ -238,7 +251,7 @@ export function distinctDependencies(needs: Iterable<PackageDependency>): Packag
     const key = need.root ?? need.name
     const known = distinct.get(key)
     const isExact = need.version !== undefined && need.root === undefined
-    if (known === undefined || isExact) distinct.set(key, need)
+    if (known === undefined || isExact || need.hasInnerClasses) distinct.set(key, need)
   }
   const order = ({ name, root = '' }: PackageDependency): string => `${name} ${root}`
   return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))

@@ -32,8 +32,6 @@ export interface FunctionSource {
   superclass: string | undefined
   /** The offset of V8's [[FunctionLocation]] in the source. */
   anchor: number
-  /** Instances have state that cannot be read or written from outside. */
-  privateInstances: boolean
   /** The static private fields, each with the public name that it has in `text`, so that its value can be set. One that `in` tests has none. */
   privateStatics: ReadonlyMap<string, string | undefined>
   /** The methods and accessors of a class, and the static fields that stay in its text because they are functions. */
@@ -77,6 +75,12 @@ export function functionNode(text: string): ArrowFunctionExpression | FunctionEx
   return method.value.type === 'FunctionExpression' ? method.value : undefined
 }
 
+/** Parses a class, with its static state; undefined for a function or method. @throws SyntaxError */
+export function classNode(text: string): ClassExpression | undefined {
+  const expression = parseExpression(text)
+  return expression?.type === 'ClassExpression' ? expression : undefined
+}
+
 /** A program that consists of the function alone, for analyses of whole programs. */
 export function functionProgram({ text, form }: FunctionSource): Program {
   return parse(form === 'method' ? `({${text}})` : `(${text})`, options)
@@ -103,7 +107,6 @@ function analyse(text: string): FunctionSource {
 
 const ordinary = {
   superclass: undefined,
-  privateInstances: false,
   privateStatics: new Map<string, string>(),
   members: [],
 }
@@ -168,7 +171,7 @@ function methodVariables(property: Property): FreeVariables {
 }
 
 /** A letter that no program uses. It takes the place of `#`, so that all positions stay. */
-const FORMER_HASH = '\u01c2'
+export const FORMER_HASH = '\u01c2'
 
 function analyseClass(text: string, node: ClassExpression): FunctionSource {
   const members = node.body.body
@@ -188,13 +191,9 @@ function analyseClass(text: string, node: ClassExpression): FunctionSource {
   for (const { node: each } of sites)
     if (each.type === 'PrivateIdentifier' && privateStatics.get(`#${each.name}`) !== undefined)
       shipped = shipped.slice(0, each.start) + FORMER_HASH + shipped.slice(each.start + 1)
-  let privateInstances = false
   node.body.body = members.filter(member => {
     const isPrivate = member.type !== 'StaticBlock' && member.key.type === 'PrivateIdentifier'
-    if (member.type !== 'StaticBlock' && !member.static) {
-      privateInstances ||= isPrivate
-      return true
-    }
+    if (member.type !== 'StaticBlock' && !member.static) return true
     if (member.type === 'MethodDefinition') return true
     if (member.type === 'PropertyDefinition') {
       if (isPrivate) return true
@@ -225,7 +224,6 @@ function analyseClass(text: string, node: ClassExpression): FunctionSource {
     free: freeVariables(node),
     superclass,
     anchor: own?.type === 'MethodDefinition' ? own.value.start : 0,
-    privateInstances,
     privateStatics,
     members: node.body.body.flatMap(member => classMember(text, member)),
   }

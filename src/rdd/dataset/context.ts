@@ -475,8 +475,8 @@ export class DatasetContext {
    * classes become plain objects, with a warning. An instance is rebuilt from its own enumerable fields, without
    * calling the constructor. All functions of a job share the class, so `instanceof` works everywhere. Register a class
    * before those whose methods use it.
-   * @throws CLOSURE_REFUSED for a class with #private members, a subclass of a built-in such as Map, Array or Error, or
-   * a class that cannot be serialized
+   * @throws CLOSURE_REFUSED for a class with #private fields, or #private methods that are called after its constructor, a
+   * subclass of a built-in such as Map, Array or Error, or a class that cannot be serialized
    * @example
    * class Point { x = 0 }
    * mesh.registerClass(Point)

@@ -1,5 +1,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { Matrix, SymmetricMatrix } from 'ml-matrix'
+import { RandomForestClassifier } from 'ml-random-forest'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { BUNDLES } from '../../../src/node/packages/config.ts'
@@ -46,6 +48,33 @@ test('packages are uploaded once to peers that lack them, and two programs keep 
   expect(b.rows).toEqual(['b0', 'b1', 'b2'])
   expect(a.uploaded).toBeGreaterThan(0)
   expect(await run(await frontAndBack(copy, 'a'))).toEqual({ rows: a.rows, uploaded: 0 })
+})
+
+test('a matrix and a fitted forest reach the tasks in a closure and in a broadcast', async () => {
+  await using mesh = await connect({ onWarning() {} })
+  const points = Array.from({ length: 120 }, (_, i) => [i % 11, i % 7, i % 5])
+  const rows = mesh.parallelize(points, 3)
+
+  const weights = Matrix.columnVector([1, 10, 100])
+  const sums = points.map(([a, b, c]) => a + 10 * b + 100 * c)
+  const sharedWeights = mesh.broadcast(weights)
+  expect(await rows.map(x => Matrix.rowVector(x).mmul(weights).get(0, 0)).collect()).toEqual(sums)
+  expect(await rows.map(x => sharedWeights.value.dot(x)).collect()).toEqual(sums)
+
+  const forest = new RandomForestClassifier({ nEstimators: 40, seed: 1 })
+  forest.train(
+    points,
+    points.map(([a, b, c]) => (a + b * c) % 3),
+  )
+  const labels = forest.predict(points)
+  expect(new Set(labels).size).toBe(3)
+  const sharedForest = mesh.broadcast(forest)
+  expect(await rows.map(x => forest.predict([x])[0]).collect()).toEqual(labels)
+  expect(await rows.map(x => sharedForest.value.predict([x])[0]).collect()).toEqual(labels)
+
+  expect(() => mesh.broadcast(new SymmetricMatrix(2))).toThrow(
+    /SymmetricMatrix, whose #private state.*#matrix/,
+  )
 })
 
 test('with pnpm symlinks, each package resolves its own version of a dependency', async () => {

@@ -314,6 +314,7 @@ export const packageNeeds = z
       name: text,
       version: text.exactOptional(),
       root: text.exactOptional(),
+      hasInnerClasses: z.literal(true).exactOptional(),
       isOptional: z.literal(true).exactOptional(),
     }),
   )

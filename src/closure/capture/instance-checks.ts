@@ -1,0 +1,174 @@
+import { types } from 'node:util'
+import { hasRenamedMethods, privateMembersOf } from '../classes/private-members.ts'
+import { inspector, isNodeScript } from '../function-inspector.ts'
+import { scopeVariables } from '../packages/scope-variables.ts'
+import { isNativeText, isObject, ownConstructor, symbolValue, textOf } from '../value-shape.ts'
+import type { CaptureCursor } from './capture-cursor.ts'
+import { isDefaultPrototype, packageOf, type CaptureOrigins } from './capture-origins.ts'
+import { functionLocation } from './function-location.ts'
+import { refusal } from './refusal.ts'
+
+/** What the classes in a prototype chain mean for their instances. */
+export interface InstanceKind {
+  /** One of the classes belongs to a package. */
+  isOfPackage: boolean
+  /** One of them has private methods, or is not exported by its package. */
+  hasInternals: boolean
+  /** The collections in which those that are not copied may keep the state of an instance. */
+  stores: WeakStore[]
+}
+
+interface WeakStore {
+  owner: Function
+  variable: string
+  collection: WeakMap<object, unknown> | WeakSet<object>
+}
+
+const REMAKE = 'capture the values it is made from and make it inside the function'
+
+/** The field in which wasm-bindgen keeps an object's address. */
+const WASM_POINTER = '__wbg_ptr'
+
+/**
+ * Refuses instances whose state a copy of their properties would lack: Node's internals, `#private` members, a package's
+ * hidden properties, entries of weak collections, and memory of WebAssembly.
+ */
+export class InstanceChecks {
+  readonly #cursor: CaptureCursor
+  readonly #origins: CaptureOrigins
+  readonly #isNamed: (type: Function) => boolean
+  readonly #kinds = new Map<object, InstanceKind>()
+
+  /** @param isNamed Whether workers take a class of the program from its module instead of getting a copy. */
+  constructor(cursor: CaptureCursor, origins: CaptureOrigins, isNamed: (type: Function) => boolean) {
+    this.#cursor = cursor
+    this.#origins = origins
+    this.#isNamed = isNamed
+  }
+
+  /** @param usual The built-in kind of the value, such as "Object" or "Map". @throws CLOSURE_REFUSED */
+  check(value: object, proto: object, usual: string): InstanceKind {
+    const kind = this.#kinds.getOrInsertComputed(proto, () => this.#checkClasses(value, proto, usual))
+    for (const { owner, variable, collection } of kind.stores) {
+      if (!collection.has(value)) continue
+      const store = types.isWeakMap(collection) ? 'WeakMap' : 'WeakSet'
+      this.#refuse(owner, `whose state in the ${store} ${variable} cannot be copied`)
+    }
+    if (kind.isOfPackage && Object.hasOwn(value, WASM_POINTER))
+      this.#refuse(ownConstructor(proto), 'whose state in the memory of WebAssembly cannot be copied')
+    return kind
+  }
+
+  #checkClasses(value: object, proto: object, usual: string): InstanceKind {
+    const kind: InstanceKind = { isOfPackage: false, hasInternals: false, stores: [] }
+    const packaged: [type: Function, url: string][] = []
+    // The base classes of a class that workers find by name come with it.
+    let isCopied = true
+    for (let at: object | null = proto; at !== null; at = Object.getPrototypeOf(at)) {
+      const builtin = this.#origins.builtinPrototype(at)
+      if (builtin !== undefined && !isCopyable(builtin, usual)) this.#origins.refuseInstance(value)
+      const type = builtin === undefined ? ownConstructor(at) : undefined
+      if (type === undefined) continue
+      const url = inspector().locate(type)?.url ?? ''
+      if (isNodeScript(url)) this.#origins.refuseInstance(value)
+      const from = packageOf(url)?.name
+      if (from !== undefined && usual === 'Object') this.#refuseHidden(value, from)
+      if (from !== undefined) packaged.push([type, url])
+      isCopied &&= from === undefined && !this.#isNamed(type)
+      this.#refusePrivate(type, isCopied)
+      kind.hasInternals ||= privateMembersOf(type).methods.length > 0
+      if (!isCopied) kind.stores = kind.stores.concat(weakStoresOf(type))
+    }
+    // Last, because the search for a class costs the most.
+    if (packaged[0] !== undefined) this.#origins.nameClassOfInstance(...packaged[0])
+    kind.isOfPackage = packaged.length > 0
+    kind.hasInternals ||= packaged.some(([type, url]) => !this.#origins.isExported(type, url))
+    return kind
+  }
+
+  #refusePrivate(type: Function, isCopied: boolean): void {
+    const text = textOf(type)
+    // It refuses a class that does not parse. A constructor function has no #private members, and need not be strict.
+    if (text.startsWith('class')) this.#origins.parse(type, text)
+    const { fields, neededMethod } = privateMembersOf(type)
+    if (fields.length > 0) this.#refuse(type, `whose #private state cannot be copied (${fields.join(', ')})`)
+    if (neededMethod !== undefined && !(isCopied && hasRenamedMethods(type)))
+      this.#refuse(type, `whose code needs the private method ${neededMethod}, which a copy would lack`)
+  }
+
+  /** Non-enumerable properties in a package's object indicate internal state. */
+  #refuseHidden(value: object, from: string): void {
+    for (const key of Reflect.ownKeys(value)) {
+      if (Object.prototype.propertyIsEnumerable.call(value, key)) continue
+      if (typeof key === 'symbol' && symbolValue(key) !== undefined) continue
+      this.#cursor.refuse(
+        `it was made by the package "${from}", which has a hidden property in it (${String(key)}) that cannot be copied; ` +
+          'make it inside the function, as in mapPartitions()',
+      )
+    }
+  }
+
+  #refuse(type: Function | undefined, reason: string): never {
+    return this.#cursor.refuse(`it is an instance of ${type?.name || 'a class'}, ${reason}; ${REMAKE}`)
+  }
+}
+
+function isCopyable(builtin: string, usual: string): boolean {
+  return (
+    builtin === 'Object' ||
+    isDefaultPrototype(builtin, usual) ||
+    (usual === 'Error' && builtin.endsWith('Error'))
+  )
+}
+
+const weakStores = new WeakMap<Function, WeakStore[]>()
+
+/**
+ * The weak collections that a class can see, in a variable or as a member of one, such as a required module. Compilers
+ * turn `#private` members into these.
+ */
+function weakStoresOf(owner: Function): WeakStore[] {
+  return weakStores.getOrInsertComputed(owner, () =>
+    [...scopeVariables(inspector().environment(owner).scopes)]
+      .flatMap(([name, value]) => [[name, value] as const, ...dataMembers(name, value)])
+      .flatMap(([variable, collection]) =>
+        types.isWeakMap(collection) || types.isWeakSet(collection) ? { owner, variable, collection } : [],
+      ),
+  )
+}
+
+function dataMembers(name: string, value: unknown): (readonly [path: string, value: unknown])[] {
+  if (!isObject(value) || types.isProxy(value)) return []
+  if (typeof value !== 'function' && Object.getPrototypeOf(value) !== Object.prototype) return []
+  return Object.keys(value).map(key => [`${name}.${key}`, Object.getOwnPropertyDescriptor(value, key)?.value])
+}
+
+/**
+ * Checks that instances can be rebuilt from the prototype and their own fields.
+ * @throws CLOSURE_REFUSED for a non-class, a class with #private state, or a subclass of a native class
+ */
+export function checkSerializableClass(type: Function): void {
+  const site = { operator: 'registerClass', location: functionLocation(type) }
+  const prototype: unknown = type.prototype
+  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is not a class')
+  for (
+    let at: unknown = type;
+    typeof at === 'function' && at !== Function.prototype;
+    at = Object.getPrototypeOf(at)
+  ) {
+    if (isNativeText(textOf(at))) {
+      const reason = `instances of ${type.name} have native state, inherited from ${at.name}; use an ordinary class with a field for it`
+      throw refusal(site, '', reason)
+    }
+    const { fields, neededMethod } = privateMembersOf(at)
+    if (fields.length > 0) {
+      const reason = `instances of ${at.name} have #private state, which cannot be read; use fields with names`
+      throw refusal(site, '', reason)
+    }
+    // Collected rows get the program's class, whose methods are not renamed.
+    if (neededMethod !== undefined) {
+      const reason = `instances of ${at.name} need the private method ${neededMethod}, which rebuilt rows would lack; make it public`
+      throw refusal(site, '', reason)
+    }
+  }
+}
