@@ -6,12 +6,24 @@ import sharp from 'sharp'
 import { expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { writePhotos } from '../../scripts/bench/support/photos.ts'
-import { installedExample } from '../support/copy-example.ts'
+import { copyExample, installedExample } from '../support/copy-example.ts'
 import { useCluster } from '../support/cluster/use-cluster.ts'
+import { storeSampleFlights } from '../support/docs/sample-flights.ts'
+import { tempFolder } from '../support/temp-folder.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const run = promisify(execFile)
 const cluster = useCluster(3, { packages: '/nowhere' })
+
+function runMain(cwd: string) {
+  const [first] = cluster().running()
+  const env = {
+    ...process.env,
+    SHOAL_PEER: first.addresses[0],
+    SHOAL_KEY: join(first.dataDirectory, 'mesh.key'),
+  }
+  return run(process.execPath, ['main.ts'], { cwd, env })
+}
 
 /**
  * Runs main.ts, and kills a peer while that one runs a task.
@@ -19,13 +31,8 @@ const cluster = useCluster(3, { packages: '/nowhere' })
  */
 async function runWithDeath(cwd, isDue = async (_mesh: Mesh) => true) {
   const [first, , victim] = cluster().running()
-  const env = {
-    ...process.env,
-    SHOAL_PEER: first.addresses[0],
-    SHOAL_KEY: join(first.dataDirectory, 'mesh.key'),
-  }
   await using observer = await cluster().connect(first)
-  const ended = run(process.execPath, ['main.ts'], { cwd, env })
+  const ended = runMain(cwd)
   const isBusy = async () =>
     (await isDue(observer)) &&
     (await observer.report()).peers.find(({ name }) => name === victim.name).vitals.runningTasks > 0
@@ -67,4 +74,24 @@ test('examples/embeddings embeds every distinct chunk once although a peer is ki
     )
     .first()
   expect(shape).toEqual({ n: 1_013, ids: 1_013, size: 384 })
+})
+
+test('examples/flight-delays gives the same results although a peer is killed during the regression', async () => {
+  await using project = await tempFolder('flight-delays')
+  await copyExample('flight-delays', project.path)
+  await using mesh = await cluster().connect()
+  await storeSampleFlights(mesh)
+  // The order of a sum may change its last digits.
+  const query = 'select * replace (round(regression, 6) as regression) from flight_predictions order by all'
+  const isFitting = async (observer: Mesh) =>
+    (await observer.jobs()).some(
+      ({ callSite, status }) => callSite?.startsWith('regression.ts') && status === 'done',
+    )
+
+  const printed = await runWithDeath(project.path, isFitting)
+  const predictions = await mesh.sql(query).collect()
+  expect(printed).toContain(`saved ${predictions.length} predictions`)
+
+  expect((await runMain(project.path)).stdout).toBe(printed)
+  expect(await mesh.sql(query).collect()).toEqual(predictions)
 })

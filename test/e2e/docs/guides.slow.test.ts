@@ -15,6 +15,10 @@ import { blocksOf, type ReadmeBlock } from '../../support/readme-blocks.ts'
 const DOCS = join(import.meta.dirname, '../../../docs')
 const S3_GUIDE = 'guides/s3.md'
 const CONNECTORS_GUIDE = 'guides/connectors.md'
+/** The packages that a page tells its reader to install. */
+const PACKAGES: Record<string, string[]> = {
+  'guides/analysis.md': ['vega-datasets', 'ml-matrix', 'ml-random-forest'],
+}
 
 function openingOf(page: string): ReadmeBlock[] {
   if (!page.startsWith('guides/')) return []
@@ -50,7 +54,7 @@ describe('with a mesh of three peers', () => {
 
   async function follow(page: string, env: Record<string, string> = {}): Promise<void> {
     const folder = join(mesh.cwd, page.replace('.md', ''))
-    await createProject(folder)
+    await createProject(folder, PACKAGES[page])
     await followBlocks(stepsOf(page), folder, env)
   }
 

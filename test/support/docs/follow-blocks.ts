@@ -29,11 +29,16 @@ export function isFile({ code }: ReadmeBlock): boolean {
   return FILE_NAME.test(code)
 }
 
-/** Makes `folder` a project as `npm init -y` writes it, with the tested package installed as `shoal`. */
-export async function createProject(folder: string): Promise<void> {
+/**
+ * Makes `folder` a project as `npm init -y` writes it, with the tested package installed as `shoal`.
+ * @param packages Those of the checkout that it has too.
+ */
+export async function createProject(folder: string, packages: readonly string[] = []): Promise<void> {
   await mkdir(join(folder, 'node_modules/.bin'), { recursive: true })
   await symlink(PACKAGE, join(folder, 'node_modules/shoal'))
   await symlink('../shoal/bin/shoal.js', join(folder, 'node_modules/.bin/shoal'))
+  for (const name of packages)
+    await symlink(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name))
   await writeFile(join(folder, 'package.json'), '{ "name": "reader", "type": "commonjs" }')
 }
 
