@@ -32,6 +32,12 @@ const UDF_NUMBERS: Gate = {
 /** A peer of 0.8.0 ignores the program's fields of a module's constant, and the copies of files with absolute paths. */
 export const PROGRAM_STATE: Gate = { since: 8, isInPlan: ({ modules }) => modules?.needsFields === true }
 
+/** A peer of 0.8.0 cannot find a class that its package does not export. */
+const INNER_CLASSES: Gate = {
+  since: 8,
+  isInPlan: ({ packages = [] }) => packages.some(({ hasInnerClasses }) => hasInnerClasses),
+}
+
 /** A peer of 0.8.0 cannot list a query that has no job, so small queries are jobs until then. */
 export const QUERIES_WITHOUT_JOBS: Gate = { since: 8, entry: 'queries' }
 
@@ -54,6 +60,7 @@ export const GATES: readonly Gate[] = [
   CSV_INFERENCE,
   UDF_NUMBERS,
   PROGRAM_STATE,
+  INNER_CLASSES,
   QUERIES_WITHOUT_JOBS,
   UNREPLICATED_ROWS,
   BATCHED_CHANGES,

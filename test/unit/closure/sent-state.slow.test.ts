@@ -101,3 +101,14 @@ test.each([
     }
   },
 )
+
+test('a class that its package does not export waits for the peers of 0.8.0', async () => {
+  const index = 'class Node {}\nexports.Tree = class Tree { grow() { this.root = new Node(); return this } }'
+  project.install('trees', {}, { 'index.js': index })
+  const versionFor = async (tree: string) =>
+    meshVersionFor(
+      await planOf(`import { Tree } from 'trees'\nconst tree = ${tree}\nexport const f = () => !tree`),
+    )
+  expect(await versionFor('new Tree()')).toBe(7)
+  expect(await versionFor('new Tree().grow()')).toBe(8)
+})
