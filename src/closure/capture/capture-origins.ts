@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { builtinReference, type Reference } from '../builtin-references.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
-import { hasRenamedMethods, withPublicMethods } from '../classes/private-members.ts'
+import { hasRenamedMethods, privateMembersOf, withPublicMethods } from './private-members.ts'
 import { isNodeScript, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
@@ -10,7 +10,8 @@ import { innerClass } from '../packages/inner-classes.ts'
 import { packageExport, type PackageReference } from '../packages/package-exports.ts'
 import { packagesOf, realPath, type PackageFolder } from '../packages/package-files.ts'
 import { importedName, indexScopesOf, indexCallerScopes } from '../program/scope-index.ts'
-import { obstacleReasons } from './refusal.ts'
+import { functionLocation } from './function-location.ts'
+import { obstacleReasons, refusal } from './refusal.ts'
 import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../value-shape.ts'
 
 const packageNames = new WeakMap<Function, PackageReference>()
@@ -178,4 +179,34 @@ function isRequire(fn: Function): boolean {
 export function isDefaultPrototype(name: string, usual: string): boolean {
   if (usual === 'Boxed') return /^(Number|String|Boolean|BigInt)$/.test(name)
   return name === usual.slice(usual.lastIndexOf('.') + 1)
+}
+
+/**
+ * Checks that instances can be rebuilt from the prototype and their own fields.
+ * @throws CLOSURE_REFUSED for a non-class, a class with #private state, or a subclass of a native class
+ */
+export function checkSerializableClass(type: Function): void {
+  const site = { operator: 'registerClass', location: functionLocation(type) }
+  const prototype: unknown = type.prototype
+  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is not a class')
+  for (
+    let at: unknown = type;
+    typeof at === 'function' && at !== Function.prototype;
+    at = Object.getPrototypeOf(at)
+  ) {
+    if (isNativeText(textOf(at))) {
+      const reason = `instances of ${type.name} have native state, inherited from ${at.name}; use an ordinary class with a field for it`
+      throw refusal(site, '', reason)
+    }
+    const { fields, neededMethod } = privateMembersOf(at)
+    if (fields.length > 0) {
+      const reason = `instances of ${at.name} have #private state, which cannot be read; use fields with names`
+      throw refusal(site, '', reason)
+    }
+    // Collected rows get the program's class, whose methods are not renamed.
+    if (neededMethod !== undefined) {
+      const reason = `instances of ${at.name} need the private method ${neededMethod}, which rebuilt rows would lack; make it public`
+      throw refusal(site, '', reason)
+    }
+  }
 }

@@ -1,12 +1,10 @@
 import { types } from 'node:util'
-import { hasRenamedMethods, privateMembersOf } from '../classes/private-members.ts'
+import { hasRenamedMethods, privateMembersOf } from './private-members.ts'
 import { inspector, isNodeScript } from '../function-inspector.ts'
 import { scopeVariables } from '../packages/scope-variables.ts'
-import { isNativeText, isObject, ownConstructor, symbolValue, textOf } from '../value-shape.ts'
+import { isObject, ownConstructor, symbolValue, textOf } from '../value-shape.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import { isDefaultPrototype, packageOf, type CaptureOrigins } from './capture-origins.ts'
-import { functionLocation } from './function-location.ts'
-import { refusal } from './refusal.ts'
 
 /** What the classes in a prototype chain mean for their instances. */
 export interface InstanceKind {
@@ -141,34 +139,4 @@ function dataMembers(name: string, value: unknown): (readonly [path: string, val
   if (!isObject(value) || types.isProxy(value)) return []
   if (typeof value !== 'function' && Object.getPrototypeOf(value) !== Object.prototype) return []
   return Object.keys(value).map(key => [`${name}.${key}`, Object.getOwnPropertyDescriptor(value, key)?.value])
-}
-
-/**
- * Checks that instances can be rebuilt from the prototype and their own fields.
- * @throws CLOSURE_REFUSED for a non-class, a class with #private state, or a subclass of a native class
- */
-export function checkSerializableClass(type: Function): void {
-  const site = { operator: 'registerClass', location: functionLocation(type) }
-  const prototype: unknown = type.prototype
-  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is not a class')
-  for (
-    let at: unknown = type;
-    typeof at === 'function' && at !== Function.prototype;
-    at = Object.getPrototypeOf(at)
-  ) {
-    if (isNativeText(textOf(at))) {
-      const reason = `instances of ${type.name} have native state, inherited from ${at.name}; use an ordinary class with a field for it`
-      throw refusal(site, '', reason)
-    }
-    const { fields, neededMethod } = privateMembersOf(at)
-    if (fields.length > 0) {
-      const reason = `instances of ${at.name} have #private state, which cannot be read; use fields with names`
-      throw refusal(site, '', reason)
-    }
-    // Collected rows get the program's class, whose methods are not renamed.
-    if (neededMethod !== undefined) {
-      const reason = `instances of ${at.name} need the private method ${neededMethod}, which rebuilt rows would lack; make it public`
-      throw refusal(site, '', reason)
-    }
-  }
 }

@@ -1,6 +1,6 @@
 import type { AnyNode } from 'acorn'
 import { succeeds } from '../../base/fallbacks.ts'
-import { checkSerializableClass } from '../capture/instance-checks.ts'
+import { checkSerializableClass } from '../capture/capture-origins.ts'
 import { tryCapture, type CaptureOptions, type TracedClosure } from '../capture/capture.ts'
 import { linkClosures, type CaptureTrace } from '../capture/link-closures.ts'
 import { ownModules } from '../program/own-modules.ts'
