@@ -39,6 +39,7 @@ export const UNMEASURED: Record<string, readonly string[]> = {
     'FileSystem.openWrites',
     'FileSystem.stat',
     'FileSystem.touch',
+    'GET /api/v1/files/target',
     'POST /api/v1/files/mkdir',
     'WebHDFS GETFILESTATUS',
     'WebHDFS GETFILELINKSTATUS',

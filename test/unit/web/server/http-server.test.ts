@@ -159,7 +159,7 @@ const READ_ROUTES = [
     path => `GET ${path}`,
   ),
   ...['mesh', 'history', 'placement', 'jobs', 'jobs/*', 'cached', 'live'].map(path => `GET /api/v1/${path}`),
-  ...['runs/*', 'schedules', 'streams', 'files', 'files/locate', 'files/head', 'trash'].map(
+  ...['runs/*', 'schedules', 'streams', 'files', 'files/locate', 'files/head', 'files/target', 'trash'].map(
     path => `GET /api/v1/${path}`,
   ),
   ...['sql', 'tables', 'files/preview'].map(path => `POST /api/v1/${path}`),
