@@ -101,7 +101,7 @@ export class CaptureOrigins {
     if (owner === undefined || this.#nameIn(owner, type, url) !== undefined) return
     this.#cursor.refuse(
       `it is an instance of ${type.name || 'a class'}, which no export of the package "${owner.name}" leads to, so no ` +
-        'other peer can find the class; capture the values it is made from and make it inside the function',
+        'other peer can find the class; send the values it is made from, and make it in the task',
     )
   }
 

@@ -1,10 +1,9 @@
-import { types } from 'node:util'
 import { hasRenamedMethods, privateMembersOf } from './private-members.ts'
 import { inspector, isNodeScript } from '../function-inspector.ts'
-import { scopeVariables } from '../packages/scope-variables.ts'
-import { isObject, ownConstructor, symbolValue, textOf } from '../value-shape.ts'
+import { ownConstructor, symbolValue, textOf } from '../value-shape.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import { isDefaultPrototype, packageOf, type CaptureOrigins } from './capture-origins.ts'
+import { storeOfPart, weakStoresOf, type WeakStore } from './weak-stores.ts'
 
 /** What the classes in a prototype chain mean for their instances. */
 export interface InstanceKind {
@@ -14,15 +13,11 @@ export interface InstanceKind {
   hasInternals: boolean
   /** The collections in which those that are not copied may keep the state of an instance. */
   stores: WeakStore[]
+  /** The instances, and the objects inside them, that have been checked against `stores`. */
+  checked: Set<object>
 }
 
-interface WeakStore {
-  owner: Function
-  variable: string
-  collection: WeakMap<object, unknown> | WeakSet<object>
-}
-
-const REMAKE = 'capture the values it is made from and make it inside the function'
+const REMAKE = 'send the values it is made from, and make it in the task'
 
 /** The field in which wasm-bindgen keeps an object's address. */
 const WASM_POINTER = '__wbg_ptr'
@@ -47,18 +42,23 @@ export class InstanceChecks {
   /** @param usual The built-in kind of the value, such as "Object" or "Map". @throws CLOSURE_REFUSED */
   check(value: object, proto: object, usual: string): InstanceKind {
     const kind = this.#kinds.getOrInsertComputed(proto, () => this.#checkClasses(value, proto, usual))
-    for (const { owner, variable, collection } of kind.stores) {
-      if (!collection.has(value)) continue
-      const store = types.isWeakMap(collection) ? 'WeakMap' : 'WeakSet'
-      this.#refuse(owner, `whose state in the ${store} ${variable} cannot be copied`)
-    }
-    if (kind.isOfPackage && Object.hasOwn(value, WASM_POINTER))
+    for (const { owner, name, collection } of kind.stores)
+      if (collection.has(value)) this.#refuse(owner, `whose state in ${name} cannot be copied`)
+    if (!kind.isOfPackage) return kind
+    if (Object.hasOwn(value, WASM_POINTER))
       this.#refuse(ownConstructor(proto), 'whose state in the memory of WebAssembly cannot be copied')
+    const isBuiltin = (part: object): boolean => this.#origins.reference(part) !== undefined
+    const store = storeOfPart(value, kind.stores, kind.checked, isBuiltin)
+    if (store !== undefined)
+      this.#refuse(
+        store.owner,
+        `which holds an object, such as a key, whose state in ${store.name} cannot be copied`,
+      )
     return kind
   }
 
   #checkClasses(value: object, proto: object, usual: string): InstanceKind {
-    const kind: InstanceKind = { isOfPackage: false, hasInternals: false, stores: [] }
+    const kind: InstanceKind = { isOfPackage: false, hasInternals: false, stores: [], checked: new Set() }
     const packaged: [type: Function, url: string][] = []
     // The base classes of a class that workers find by name come with it.
     let isCopied = true
@@ -117,26 +117,4 @@ function isCopyable(builtin: string, usual: string): boolean {
     isDefaultPrototype(builtin, usual) ||
     (usual === 'Error' && builtin.endsWith('Error'))
   )
-}
-
-const weakStores = new WeakMap<Function, WeakStore[]>()
-
-/**
- * The weak collections that a class can see, in a variable or as a member of one, such as a required module. Compilers
- * turn `#private` members into these.
- */
-function weakStoresOf(owner: Function): WeakStore[] {
-  return weakStores.getOrInsertComputed(owner, () =>
-    [...scopeVariables(inspector().environment(owner).scopes)]
-      .flatMap(([name, value]) => [[name, value] as const, ...dataMembers(name, value)])
-      .flatMap(([variable, collection]) =>
-        types.isWeakMap(collection) || types.isWeakSet(collection) ? { owner, variable, collection } : [],
-      ),
-  )
-}
-
-function dataMembers(name: string, value: unknown): (readonly [path: string, value: unknown])[] {
-  if (!isObject(value) || types.isProxy(value)) return []
-  if (typeof value !== 'function' && Object.getPrototypeOf(value) !== Object.prototype) return []
-  return Object.keys(value).map(key => [`${name}.${key}`, Object.getOwnPropertyDescriptor(value, key)?.value])
 }

@@ -68,8 +68,33 @@ folder.install(
     'shared.js': 'exports.states = new WeakMap()',
   },
 )
+folder.install(
+  'keyed',
+  {},
+  {
+    'index.js': `const idCache = new WeakMap(), labels = new WeakMap(), formatCache = new WeakMap()
+      let ids = 0
+      const hash = key => (Object(key) === key ? idCache.getOrInsertComputed(key, () => ++ids) : key)
+      exports.Table = class Table {
+        slots = {}
+        set(key, value) { this.slots[hash(key)] = [key, value]; return this }
+        get(key) { return this.slots[hash(key)]?.[1] }
+      }
+      exports.Graph = class Graph {
+        nodes = new Set()
+        type = Graph
+        add(node, label) { this.nodes.add(node); if (label) labels.set(node, { label }); return this }
+      }
+      labels.set(exports.Graph, { label: 'class' })
+      exports.Printer = class Printer {
+        options = { unit: 'm' }
+        constructor() { this.print(0) }
+        print(n) { return formatCache.getOrInsertComputed(this.options, ({ unit }) => n => n + unit)(n) }
+      }`,
+  },
+)
 
-const HEAD = `import bundled from 'bundled'; import hiding from 'hiding'; import Tree from 'required'; import { grow } from 'modular'\n`
+const HEAD = `import keyed from 'keyed'; import bundled from 'bundled'; import hiding from 'hiding'; import Tree from 'required'; import { grow } from 'modular'\n`
 let programs = 0
 
 /** A function that uses `value`, which no top-level constant holds. */
@@ -97,6 +122,38 @@ test.each([
 })
 
 test.each([
+  ['primitive keys', `new keyed.Table().set('a', { n: 1 })`, `value.get('a')`, { n: 1 }],
+  ['a part in a cache', 'new keyed.Printer()', 'value.print(2)', '2m'],
+  ['a class that the package describes', 'new keyed.Graph().add({})', 'value.nodes.size', 1],
+  [
+    'no part that another instance has hashed',
+    `(key => (new keyed.Table().set(key, 1), [key, new keyed.Table().set('a', 2)]))({})`,
+    `value[1].get('a')`,
+    2,
+  ],
+])(
+  'an instance with %s travels, although its class sees weak collections',
+  async (_, value, use, expected) => {
+    expect(await remote.call(await jobOf(value, use))).toEqual(expected)
+  },
+)
+
+test('a top-level table with objects as keys comes from its module, with its keys', async () => {
+  const text = `${HEAD}const keys = [{}, {}]\nconst table = new keyed.Table().set(keys[0], 1).set(keys[1], 2)
+    export const f = () => table.get(keys[1])`
+  const { f } = await folder.program<{ f: Function }>('table.mjs', text)
+  const { nodes } = captureFunction(f, {})
+  expect(nodes.flatMap(node => (node.kind === 'imported' ? node.path : [])).sort()).toEqual(['keys', 'table'])
+})
+
+test.each([
+  [
+    'new keyed.Table().set({}, 1)',
+    /"value": it is an instance of Table, which holds an object, .* in the WeakMap idCache/,
+  ],
+  ['(key => [key, new keyed.Table().set(key, 1)])({})', /"value\[1\]".*Table, .* the WeakMap idCache/],
+  ['new keyed.Table().set(Date, 1)', /Table, .* the WeakMap idCache/],
+  [`new keyed.Graph().add({}, 'start')`, /Graph, .* the WeakMap labels/],
   ['new hiding.Derived()', /instance of Base, whose #private state cannot be copied \(#secret\)/],
   [
     '[new hiding.Compiled(), new hiding.Compiled().grow()]',
