@@ -47,6 +47,11 @@ export class CaptureCursor {
     return this.#step === undefined
   }
 
+  /** Makes errors speak of a value instead of a function. */
+  beginValue(): void {
+    this.#site.isValue = true
+  }
+
   begin(location: SourceLocation | undefined): void {
     this.#site.location = location
     this.place = location

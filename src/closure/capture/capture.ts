@@ -159,6 +159,7 @@ class Capturer {
   }
 
   capture(value: unknown): TracedClosure {
+    if (typeof value !== 'function') this.#cursor.beginValue()
     const root = this.#value(value, true)
     for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const before = this.#pending.length

@@ -9,6 +9,8 @@ export interface CaptureSite {
   operator: string | undefined
   /** Where the user's function is defined. */
   location: SourceLocation | undefined
+  /** The root is not a function, but a value such as that of a broadcast. */
+  isValue?: boolean
 }
 
 /**
@@ -24,14 +26,17 @@ export function refusal(
   const at = site.location
   const where = at === undefined ? '' : `${path.basename(at.file)}:${at.line}: `
   const operator = site.operator === undefined ? '' : `${site.operator}(): `
-  const what =
-    variable === '' ? 'cannot serialize the function' : `cannot serialize captured variable "${variable}"`
   return new ShoalError(
     'CLOSURE_REFUSED',
     { variable, reason, ...(at === undefined ? {} : { file: at.file, line: at.line }) },
-    `${where}${operator}${what}: ${reason}`,
+    `${where}${operator}cannot serialize ${subject(site, variable)}: ${reason}`,
     cause === undefined ? undefined : { cause },
   )
+}
+
+function subject({ isValue }: CaptureSite, variable: string): string {
+  if (isValue === true) return variable === '' ? 'the value' : `"${variable}" of the value`
+  return variable === '' ? 'the function' : `captured variable "${variable}"`
 }
 
 export function withAdvice(

@@ -185,7 +185,7 @@ export function usersOf(fn: LineageFn): UserFn[] {
   return fn.kind === 'user' ? [fn] : fn.kind === 'builtin' ? (fn.fns ?? []).flatMap(usersOf) : []
 }
 
-function warnOnce({ capture, onWarning }: CaptureEnvironment): (text: string) => void {
+export function warnOnce({ capture, onWarning }: CaptureEnvironment): (text: string) => void {
   const texts = warned.getOrInsertComputed(capture, () => new Set())
   return text => {
     if (!texts.has(text)) onWarning(text)

@@ -18,7 +18,7 @@ export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError
   return new ShoalError(
     'VALUE_REFUSED',
     { value: found.path, reason: what },
-    `${where} is ${what}, which cannot leave the peer: map it to plain data first${hint(found.value)}`,
+    `${where} is ${what}, which cannot leave the peer: map it to plain data first${hint(found)}`,
     { cause },
   )
 }
@@ -58,6 +58,9 @@ function describe(value: unknown): string {
   return `a value of type ${Object.prototype.toString.call(value).slice('[object '.length, -1)}`
 }
 
-function hint(value: unknown): string {
+function hint({ path, value }: { path: string; value: unknown }): string {
+  // As in decimal.js, whose classes share one prototype.
+  if (typeof value === 'function' && path.endsWith('.constructor'))
+    return ', such as a text; registerClass() does not help a class whose instances have a function in a field'
   return value instanceof Promise ? '; mapAsync() waits for an async function' : ''
 }

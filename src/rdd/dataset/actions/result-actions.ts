@@ -1,6 +1,7 @@
-import { decodeRows, encodeRows } from '../../../rows/index.ts'
+import { decodeRows } from '../../../rows/index.ts'
 import { checkFunction } from '../../lineage/arguments.ts'
 import { steps } from '../../lineage/builders.ts'
+import { encodedZero } from '../../lineage/encoded-zero.ts'
 import { builtin, type Lineage, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
 import type { DetachedFold } from '../../plan/detached-job.ts'
@@ -83,7 +84,7 @@ export function aggregate<U>(
 ): DetachableAction<U> {
   checkFunction(combOp, name, ' that merges the results of partitions')
   const fn = actionFn(dataset, seqOp, name)
-  const encoded = encodeRows([zero])
+  const encoded = encodedZero(zero, dataset.environment)
   return {
     name,
     partial: { kind: 'fold', zero: encoded, fn },

@@ -1,6 +1,6 @@
-import { encodeRows } from '../../../rows/index.ts'
 import { sketchPrecision } from '../arguments.ts'
 import { AS_KEYS, combined, KEYS, keyed, partitioning, steps } from '../builders.ts'
+import { encodedZero } from '../encoded-zero.ts'
 import { builtin, type Lineage, type LineageFn, type Partitioning, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
 
@@ -92,14 +92,14 @@ export function foldByKey(
 }
 
 function fromZero(
-  { lineage }: Operand,
+  { lineage, environment }: Operand,
   label: string,
   by: Partitioning,
   zero: unknown,
   mergeValue: LineageFn,
   mergeCombiners: LineageFn,
 ): Lineage {
-  const create = builtin('fromZero', [mergeValue], [encodeRows([zero])])
+  const create = builtin('fromZero', [mergeValue], [encodedZero(zero, environment)])
   return combined(lineage, label, by, {
     kind: 'aggregate',
     create,

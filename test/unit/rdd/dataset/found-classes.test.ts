@@ -324,3 +324,62 @@ describe('instances that lose their class', () => {
     expect(await labels()).toEqual(['#2'])
   })
 })
+
+describe('an instance as a zero value', () => {
+  interface Total {
+    sum: number
+    add(n: number): Total
+  }
+  const add = (total: Total, n: number) => total.add(n)
+  const merge = (a: Total, b: Total) => a.add(b.sum)
+  type Local = ReturnType<typeof createLocal>
+  const numbers = (mesh: Local) => mesh.range(1, 5, 1, 2)
+
+  test.each<[string, (mesh: Local, zero: Total) => Promise<Total>]>([
+    ['aggregate', (mesh, zero) => numbers(mesh).aggregate(zero, add, merge)],
+    ['treeAggregate', (mesh, zero) => numbers(mesh).treeAggregate(zero, add, merge)],
+    [
+      'aggregateByKey',
+      (mesh, zero) =>
+        numbers(mesh)
+          .keyBy(() => 0)
+          .aggregateByKey(zero, add, merge)
+          .values()
+          .first(),
+    ],
+  ])('of %s needs registerClass(), as the error and a warning say', async (_, total) => {
+    class Sum {
+      sum = 0
+      add(n: number): this {
+        this.sum += n
+        return this
+      }
+    }
+    const { mesh, warnings } = local()
+    await expect(total(mesh, new Sum())).rejects.toThrow(
+      /total\.add is not a function.*mesh\.registerClass\(\)/,
+    )
+    expect(warnings).toEqual([expect.stringContaining('instances of Sum lose their class')])
+    mesh.registerClass(Sum)
+    expect(await total(mesh, new Sum())).toStrictEqual(new Sum().add(10))
+  })
+})
+
+test('a refused broadcast speaks of the value', () => {
+  const { mesh } = local()
+  expect(() => mesh.broadcast(new WeakMap())).toThrow('broadcast(): cannot serialize the value: ')
+  expect(() => mesh.broadcast({ seen: new WeakMap() })).toThrow(/cannot serialize "\.?seen" of the value: /)
+})
+
+test('a row with its constructor in a field is refused, and registerClass() is said not to help', async () => {
+  class Exact {
+    digits = [1]
+    constructor() {
+      this.constructor = Exact
+    }
+  }
+  const { mesh } = local()
+  mesh.registerClass(Exact)
+  const rows = mesh.range(1).map(() => new Exact())
+  await expect(rows.collect()).rejects.toThrow(/such as a text; registerClass\(\) does not help/)
+})
