@@ -304,7 +304,7 @@ describe.runIf(hasBrowser)('the web UI', () => {
     await sees(page, 'Upload')
     await page.getByRole('button', { name: 'Colours' }).click()
     await first[Symbol.asyncDispose]()
-    await sees(page, 'p1 is gone. You are at p2 now.')
+    await sees(page, 'p1 did not answer this browser. You are at p2 now.')
     expect(page.url()).toBe(`${there}files?after=a`)
     expect(await page.locator('html').getAttribute('data-theme')).toBe('dark')
     await sees(page, 'Upload')

@@ -24,12 +24,12 @@ export function Banner({
   // `cameFrom` comes from the URL, so it is untrusted.
   const isMember = mesh?.members.some(({ name }) => name === cameFrom) === true
   const answers = mesh?.peers.some(({ name, vitals }) => name === cameFrom && vitals !== undefined) === true
-  const hasMoved = !isRead && link === 'open' && isMember && !answers
+  const hasMoved = !isRead && link === 'open' && isMember
   // Once the peer is back, the note must not return with its next failure.
-  const wasShown = useRef(false)
-  wasShown.current ||= hasMoved
+  const wasGone = useRef(false)
+  wasGone.current ||= hasMoved && !answers
   useEffect(() => {
-    if (answers && wasShown.current) setRead(true)
+    if (answers && wasGone.current) setRead(true)
   }, [answers])
   return el(
     'div',
@@ -38,7 +38,10 @@ export function Banner({
     hasMoved &&
       el(
         'p.note.ok',
-        el('b', `${cameFrom} is gone. You are at ${mesh.name} now. `),
+        el(
+          'b',
+          `${cameFrom} ${answers ? 'did not answer this browser' : 'is gone'}. You are at ${mesh.name} now. `,
+        ),
         el('button.link', { onClick: () => setRead(true) }, 'Close'),
       ),
     link === 'open' &&
