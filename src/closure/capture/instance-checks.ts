@@ -73,7 +73,7 @@ export class InstanceChecks {
       if (from !== undefined && usual === 'Object') this.#refuseHidden(value, from)
       if (from !== undefined) packaged.push([type, url])
       isCopied &&= from === undefined && !this.#isNamed(type)
-      this.#refusePrivate(type, isCopied)
+      this.#refusePrivate(type, isCopied, ownConstructor(proto))
       kind.hasInternals ||= privateMembersOf(type).methods.length > 0
       if (!isCopied) kind.stores = kind.stores.concat(weakStoresOf(type))
     }
@@ -84,14 +84,21 @@ export class InstanceChecks {
     return kind
   }
 
-  #refusePrivate(type: Function, isCopied: boolean): void {
+  /** @param own The class of the instance, which users know better than its base classes. */
+  #refusePrivate(type: Function, isCopied: boolean, own: Function | undefined): void {
     const text = textOf(type)
     // It refuses a class that does not parse. A constructor function has no #private members, and need not be strict.
     if (text.startsWith('class')) this.#origins.parse(type, text)
     const { fields, neededMethod } = privateMembersOf(type)
-    if (fields.length > 0) this.#refuse(type, `whose #private state cannot be copied (${fields.join(', ')})`)
+    const shown = own?.name ? own : type
+    const owner = shown === type ? '' : ` of ${type.name || 'a base class'}`
+    if (fields.length > 0)
+      this.#refuse(shown, `whose #private state cannot be copied (${fields.join(', ')}${owner})`)
     if (neededMethod !== undefined && !(isCopied && hasRenamedMethods(type)))
-      this.#refuse(type, `whose code needs the private method ${neededMethod}, which a copy would lack`)
+      this.#refuse(
+        shown,
+        `whose code needs the private method ${neededMethod}${owner}, which a copy would lack`,
+      )
   }
 
   /** Non-enumerable properties in a package's object indicate internal state. */

@@ -154,7 +154,7 @@ test.each([
   ['(key => [key, new keyed.Table().set(key, 1)])({})', /"value\[1\]".*Table, .* the WeakMap idCache/],
   ['new keyed.Table().set(Date, 1)', /Table, .* the WeakMap idCache/],
   [`new keyed.Graph().add({}, 'start')`, /Graph, .* the WeakMap labels/],
-  ['new hiding.Derived()', /instance of Base, whose #private state cannot be copied \(#secret\)/],
+  ['new hiding.Derived()', /instance of Derived, whose #private state cannot be copied \(#secret of Base\)/],
   [
     '[new hiding.Compiled(), new hiding.Compiled().grow()]',
     /"value\[1\]".*Compiled, whose state in the WeakMap _size/,

@@ -72,7 +72,11 @@ const values: [what: string, value: unknown, expected: RegExp][] = [
     new Secret(),
     /an instance of Secret, whose #private state cannot be copied/,
   ],
-  ['an instance that inherits #private state', new Disguised(), /an instance of Secret, whose #private/],
+  [
+    'an instance that inherits #private state',
+    new Disguised(),
+    /of Disguised, whose #private.*#state of Secret/,
+  ],
   [
     'an unregistered symbol',
     Symbol('mine'),
