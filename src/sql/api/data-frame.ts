@@ -244,7 +244,7 @@ export class DataFrame<
 
   /**
    * Replaces the NULLs of these columns by values, and removes `null` from their types. NaN is no NULL. A fraction makes a
-   * column of integers a DOUBLE.
+   * column of integers a DOUBLE. Outside UTC, a column of wall-clock times takes a `Temporal.PlainDateTime`, not a `Date`.
    * @example
    * const df = mesh.parallelize([{ n: 1 }, { n: null }], 1).toDF()
    * await df.fillNulls({ n: 0 }).collect() // → [ { n: 1 }, { n: 0 } ]

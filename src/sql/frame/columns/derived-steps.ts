@@ -1,3 +1,5 @@
+import { types } from 'node:util'
+import { isDay } from '../../duckdb/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnNode, replacing, type CallNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
@@ -5,7 +7,7 @@ import { alternatives } from '../methods/choices.ts'
 import { constantLike } from '../methods/conditions.ts'
 import { listOf } from '../methods/nested.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
-import { isDouble, isNumber, isUntyped } from '../tree/shape.ts'
+import { isDouble, isNumber, isUntyped, isWallClock } from '../tree/shape.ts'
 import { separated, sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 
@@ -31,13 +33,30 @@ export function dropNulls(chosen: readonly string[]): UnaryOperation {
 /** Unlike `coalesce`, it keeps a column of bigints, decimals or dates as it is, if that holds the value. */
 export function fillNulls(values: Readonly<Record<string, unknown>>): UnaryOperation {
   const columns: NamedNodes = Object.entries(values).map(([name, given]) => {
-    const render = ([column, value]: readonly Term[]): Term => {
-      const both = alternatives('fillNulls', [column!, fillerFor(name, column!, value!)])
+    const render: CallNode['render'] = ([column, value], context) => {
+      const isInstant = types.isDate(given) || value!.shape === 'instant'
+      const filler =
+        isInstant && !(column!.shape === 'date' && isDay(given))
+          ? instantFor(name, column!, value!, context.isZoned)
+          : fillerFor(name, column!, value!)
+      const both = alternatives('fillNulls', [column!, filler], context)
       return { sql: sql`coalesce(${separated(both)})`, shape: both[0]!.shape }
     }
     return [name, callNode('fillNulls', [columnNode(name), nodeOf(given)], render)]
   })
   return { op: 'withColumns', columns }
+}
+
+/** An instant would make the whole column one of instants, whose other rows read as other times outside UTC. */
+function instantFor(name: string, column: Term, value: Term, isZoned: boolean): Term {
+  const isDate = column.shape === 'date'
+  if (isZoned && (isDate || isWallClock(column.shape)))
+    throw sqlInvalid(
+      `fillNulls() cannot put an instant such as a Date into column "${name}" outside UTC, because that would shift its other rows: ` +
+        `pass a Temporal.${isDate ? 'PlainDate' : 'PlainDateTime'}, or make them instants with cast('TIMESTAMPTZ')`,
+    )
+  if (column.shape !== 'wall-clock') return fillerFor(name, column, value)
+  return { sql: sql`CAST(${value} AS TIMESTAMP)`, shape: 'wall-clock' }
 }
 
 function fillerFor(name: string, column: Term, value: Term): Term {
@@ -56,10 +75,10 @@ export function unpivot(
   nameColumn: string,
   valueColumn: string,
 ): UnaryOperation {
-  const render = (terms: readonly Term[]): Term => {
+  const render: CallNode['render'] = (terms, context) => {
     const number = names[terms.findIndex(({ shape }) => isNumber(shape))]
     const other = names[terms.findIndex(({ shape }) => !isNumber(shape) && !isUntyped(shape))]
-    if (number === undefined || other === undefined) return listOf(alternatives('unpivot', terms))
+    if (number === undefined || other === undefined) return listOf(alternatives('unpivot', terms, context))
     throw sqlInvalid(`unpivot() cannot put "${number}" and "${other}" into one column: cast them to one type`)
   }
   const columns: NamedNodes = [

@@ -1,5 +1,7 @@
+import { inspect, types } from 'node:util'
+import { atUtc, isDay } from '../../duckdb/instants.ts'
+import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { asText } from '../compiler/conversions.ts'
 import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
 import { checkArgument } from '../methods/arguments.ts'
@@ -7,8 +9,8 @@ import { constantLike } from '../methods/conditions.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
 import { isFraction } from '../methods/statistics.ts'
 import { unusedName } from '../tree/query.ts'
-import { isDecimal, isNumber, valueShape, type Shape } from '../tree/shape.ts'
-import { parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
+import { asDecimalShape, isDecimal, isNumber, isUntyped, isWallClock, valueShape, type Shape } from '../tree/shape.ts'
+import { applied, parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count, rowNumber, sql as template } from './functions.ts'
 
@@ -63,17 +65,43 @@ export function sampleBy(name: string, fractions: StratumFractions<unknown>, see
   ])
 }
 
-/** The keys of an object are texts, also for a column of numbers or booleans. */
-function isInStratum(name: string, column: Term, value: Term): Sql {
-  const text = value.sql.kind === 'parameter' ? value.sql.value : undefined
-  if (typeof text !== 'string') return sql`${column} IS NOT DISTINCT FROM ${constantLike(column, value)}`
-  if (!isNumber(column.shape)) return sql`${asText(column)} = ${value}`
-  const number = /^-?\d+$/.test(text) ? BigInt(text) : Number(text)
-  if (String(number) !== text)
-    throw sqlInvalid(
-      `sampleBy() has a fraction for "${text}", but column "${name}" has numbers. For NULL, pass a Map with the key null`,
+/** A key that no value of the column's type can equal is refused, since it would silently keep no rows. */
+function isInStratum(name: string, column: Term, key: Term): Sql {
+  const refusal = (has: string): Error =>
+    sqlInvalid(
+      `sampleBy() has a fraction for ${inspect(valueOf(key))}, but column "${name}" has ${has}. For NULL, pass a Map with the key null`,
     )
-  return sql`${column} = ${constantLike(column, { sql: parameter(number), shape: valueShape(number) })}`
+  if (key.shape === 'null' || isUntyped(column.shape)) return sql`${column} IS NOT DISTINCT FROM ${key}`
+  if (isNumber(column.shape)) {
+    const number = numberOf(key)
+    if (number === undefined) throw refusal('numbers')
+    const isWhole = typeof number === 'bigint' || Number.isInteger(number)
+    if (!isWhole && asDecimalShape(column.shape)?.scale === 0) throw refusal('whole numbers')
+    const constant = constantLike(column, { sql: parameter(number), shape: valueShape(number) })
+    // The FLOAT 0.1 is not the DOUBLE 0.1.
+    return sql`${column} = ${column.shape === 'float' ? sql`cast_to_type(${constant}, ${column})` : constant}`
+  }
+  if (isNumber(key.shape)) throw refusal('no numbers')
+  const value = valueOf(key)
+  if (column.shape === 'text' && key.shape !== 'text') throw refusal('texts')
+  if (types.isDate(value) && column.shape === 'date' && !isDay(value)) throw refusal('days, which are at midnight UTC')
+  // A key is a value of the column, and a wall-clock time is read as the Date that has this time in UTC.
+  if (types.isDate(value) && isWallClock(column.shape)) return sql`${column} = ${applied(atUtc, key.sql)}`
+  // A text takes the column's type, or fails the query.
+  return sql`${column} = ${constantLike(column, key)}`
+}
+
+function valueOf({ sql: node }: Term): SqlValue | undefined {
+  return node.kind === 'parameter' ? node.value : undefined
+}
+
+/** The keys of an object are texts, also for a column of numbers. */
+function numberOf(key: Term): number | bigint | undefined {
+  const value = valueOf(key)
+  if (typeof value === 'number' || typeof value === 'bigint') return value
+  if (typeof value !== 'string') return undefined
+  const number = /^-?\d+$/.test(value) ? BigInt(value) : Number(value)
+  return String(number) === value ? number : undefined
 }
 
 function seedOf(method: string, seed: unknown = Math.floor(Math.random() * DRAWS)): number {

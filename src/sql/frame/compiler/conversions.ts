@@ -35,7 +35,7 @@ export function asText(value: Term): Sql {
 export function forTimeCast(value: Term, to: DataType): Term {
   if (value.shape !== 'nanoseconds' || !roundsNanoseconds(to)) return value
   const cut = (time: string): string => castOperand(time, { ...TIMESTAMP, unit: 'ns' }, to)
-  return { sql: reusing(value, time => applied(cut, time)), shape: 'other' }
+  return { sql: reusing(value, time => applied(cut, time)), shape: 'wall-clock' }
 }
 
 /** A value as it enters a list, a struct or a udf, where nothing would convert a `wide` one later. */

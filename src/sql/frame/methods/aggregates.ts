@@ -137,6 +137,7 @@ function shifted(direction: 'lag' | 'lead'): Method {
       const [value, fallback] = alternatives(
         name,
         terms.map(term => constantLike(terms[0]!, term)),
+        context,
       )
       // Without the if(), DuckDB would round the default to the column's type.
       const operands = fallback ? [sql`if(true, ${value!}, ${fallback})`, offset, fallback] : [value!, offset]

@@ -1,8 +1,10 @@
+import { types } from 'node:util'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { asCommon, asOperand } from '../compiler/conversions.ts'
-import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'
+import type { CallNode, ExpressionNode, RenderContext } from '../compiler/expression-tree.ts'
 import { combineFractions } from '../exact/fractions.ts'
 import { withFraction } from '../exact/terms.ts'
-import { shapeOfAll } from '../tree/shape.ts'
+import { isWallClock, itemShape, shapeOfAll } from '../tree/shape.ts'
 import { keyword, NOTHING, separated, sql, type Sql, type SqlPart, type Term } from '../tree/sql.ts'
 import { method, type Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
@@ -20,18 +22,35 @@ function nullIf(value: Term, other: Term): Term {
 }
 
 /** Prepares the values among which a function chooses. They all get their common shape. */
-export function alternatives(name: string, terms: readonly Term[]): Term[] {
+export function alternatives(name: string, terms: readonly Term[], context: RenderContext): Term[] {
+  refuseDateAmongWallClocks(name, terms, context)
   const shape = shapeOfAll(terms)
   return terms.map(term => ({ sql: asCommon(term, shape, `all values of ${name}()`), shape }))
 }
 
+/**
+ * A `Date` is an instant, but a wall-clock time is also read as one. Outside UTC the two meanings differ, and DuckDB would
+ * turn all values into instants, which then read as other times.
+ */
+function refuseDateAmongWallClocks(name: string, terms: readonly Term[], { isZoned }: RenderContext): void {
+  const hasDate = ({ sql: node }: Term): boolean =>
+    node.kind === 'parameter' && [node.value].flat().some(types.isDate)
+  const hasWallClock = ({ shape }: Term): boolean => isWallClock(shape) || isWallClock(itemShape(shape))
+  if (isZoned && terms.some(hasDate) && terms.some(hasWallClock))
+    throw sqlInvalid(
+      `${name}() cannot combine wall-clock times with a Date outside UTC, because that would shift them: ` +
+        "pass a Temporal.PlainDateTime, or make them instants with cast('TIMESTAMPTZ')",
+    )
+}
+
 export function choiceNode(name: 'coalesce' | 'greatest' | 'least', operands: readonly unknown[]): CallNode {
-  const render = (terms: readonly Term[]): Term => {
+  const render: CallNode['render'] = (terms, context) => {
+    refuseDateAmongWallClocks(name, terms, context)
     const shape = shapeOfAll(terms)
     // A comparison reads values that it does not return, which therefore need not fit.
     const values =
       name === 'coalesce'
-        ? alternatives(name, terms)
+        ? alternatives(name, terms, context)
         : terms.map(term => asOperand(term, shape, `all values of ${name}()`))
     const result = { sql: sql`${keyword(name)}(${separated(values)})`, shape }
     const isChosen = (term: Term): Sql =>
@@ -43,10 +62,10 @@ export function choiceNode(name: 'coalesce' | 'greatest' | 'least', operands: re
 
 /** @param values One for each condition, and optionally a last one as the default. */
 export function caseNode(conditions: readonly ExpressionNode[], values: readonly ExpressionNode[]): CallNode {
-  const render = (terms: readonly Term[]): Term => {
+  const render: CallNode['render'] = (terms, context) => {
     const tests = terms.slice(0, conditions.length)
     const given = terms.slice(conditions.length)
-    const result = { sql: caseOf(tests, alternatives('when', given)), shape: shapeOfAll(given) }
+    const result = { sql: caseOf(tests, alternatives('when', given, context)), shape: shapeOfAll(given) }
     return withChosenFraction(result, tests, given)
   }
   return callNode('when', [...conditions, ...values], render, { passesValues: true })

@@ -22,12 +22,12 @@ export const CONCATENATION_METHODS = {
 
 /** Lists give a list, and anything else a text. */
 export function concatNode(parts: readonly unknown[]): CallNode {
-  return callNode('concat', parts.map(nodeOf), terms => {
+  return callNode('concat', parts.map(nodeOf), (terms, context) => {
     if (terms.length === 0) return { sql: sql`('')`, shape: 'text' }
     const typed = terms.filter(({ shape }) => shape !== 'null')
     const areLists = typed.length > 0 && typed.every(({ shape }) => isList(shape))
     if (!areLists) return { sql: sql`(${separated(terms.map(asText), ' || ')})`, shape: 'text' }
-    const lists = commonLists('concat', terms)
+    const lists = commonLists('concat', terms, context)
     return { sql: sql`(${separated(lists, ' || ')})`, shape: lists[0]!.shape }
   })
 }

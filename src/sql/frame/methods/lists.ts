@@ -1,11 +1,11 @@
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { asNested, failure } from '../compiler/conversions.ts'
 import { NO_LIST } from '../compiler/explode.ts'
-import type { CallNode, ElementNode, ExpressionNode } from '../compiler/expression-tree.ts'
+import type { CallNode, ElementNode, ExpressionNode, RenderContext } from '../compiler/expression-tree.ts'
 import { indexedLambda, lambda, reusing, withVariable, withVariables } from '../tree/lambdas.ts'
 import { isList, isNumber, isUntyped, itemShape } from '../tree/shape.ts'
 import { fieldOf, sql, structOf, type Sql, type SqlPart, type Term } from '../tree/sql.ts'
-import { flagOption, wholeNumber } from './arguments.ts'
+import { checkCount, flagOption, wholeNumber } from './arguments.ts'
 import { alternatives } from './choices.ts'
 import { method, type Method, type Methods } from './method.ts'
 import { callNode, nodeOf } from './nodes.ts'
@@ -84,8 +84,8 @@ export function asList(value: Term): Term {
 }
 
 /** Prepares lists whose elements go into one list. */
-export function commonLists(name: string, lists: readonly Term[]): Term[] {
-  return alternatives(name, lists.map(asList))
+export function commonLists(name: string, lists: readonly Term[], context: RenderContext): Term[] {
+  return alternatives(name, lists.map(asList), context)
 }
 
 /** A method that returns a list of the same type. */
@@ -99,11 +99,11 @@ function rearranging(formula: (list: Sql) => Sql): Method {
 /** A method of two lists, which its formula may mention several times. */
 function combining(formula: (a: Sql, b: Sql) => Sql): Method {
   return (name, ...given) => {
-    const combine = (first: Term, second: Term): Term => {
-      const [a, b] = commonLists(name, [first, second])
+    checkCount(name, 1, given.slice(1))
+    return callNode(name, given.map(nodeOf), (lists, context) => {
+      const [a, b] = commonLists(name, lists, context)
       return { sql: withVariables(a!, b!, formula), shape: a!.shape }
-    }
-    return method(combine)(name, ...given)
+    })
   }
 }
 

@@ -49,7 +49,7 @@ export function structNode(given: Readonly<Record<string, unknown>>): CallNode {
 }
 
 export function arrayNode(elements: readonly unknown[]): CallNode {
-  const render = (terms: readonly Term[]): Term => listOf(alternatives('array', terms).map(asNested))
+  const render: CallNode['render'] = (terms, context) => listOf(alternatives('array', terms, context).map(asNested))
   return callNode('array', elements.map(nodeOf), render, { passesValues: true })
 }
 

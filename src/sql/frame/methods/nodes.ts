@@ -1,4 +1,5 @@
 import { inspect, types } from 'node:util'
+import { copyDate } from '../../../base/date-remainder.ts'
 import { describeTemporal, isTemporal } from '../../../base/temporal.ts'
 import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
@@ -37,7 +38,7 @@ function typeOfLargeNumbers(shape: Shape): DataType | undefined {
 function copied(value: unknown): SqlValue {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
   if (typeof value === 'number' || typeof value === 'bigint') return value
-  if (types.isDate(value) && !Number.isNaN(value.getTime())) return new Date(value)
+  if (types.isDate(value) && !Number.isNaN(value.getTime())) return copyDate(value)
   if (isTemporal(value)) return value
   if (types.isUint8Array(value)) return Uint8Array.from(value)
   if (Array.isArray(value) || types.isTypedArray(value)) return Array.from<unknown, SqlValue>(value, copied)

@@ -92,7 +92,7 @@ function parser(name: string, format: string, options: unknown): Formula {
 function parsedShape(format: string): Shape {
   const specifiers = specifiersOf(format)
   if (specifiers.includes('%z')) return 'instant'
-  return specifiers.includes('%n') ? 'nanoseconds' : 'other'
+  return specifiers.includes('%n') ? 'nanoseconds' : 'wall-clock'
 }
 
 function specifiersOf(format: string): string[] {

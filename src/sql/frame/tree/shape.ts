@@ -20,6 +20,7 @@ import type { SqlValue } from '../../duckdb/parameters.ts'
  * - `rational`: a DOUBLE from arithmetic on decimals, which is rounded as its exact value would be
  * - `date`, `text`: a DATE, a VARCHAR
  * - `instant`: a TIMESTAMP or TIMESTAMPTZ that is known to hold points in time
+ * - `wall-clock`: a TIMESTAMP that is not known to hold points in time
  * - `nanoseconds`: a TIMESTAMP_NS, which DuckDB's functions and casts would round into the next day
  * - `null`: the constant NULL, which takes the type of the values beside it
  * - `empty`: null in all rows of an RDD or of text files; it is stored as text or JSON, but used like the constant NULL
@@ -39,6 +40,7 @@ type ScalarShape =
   | 'rational'
   | 'date'
   | 'instant'
+  | 'wall-clock'
   | 'nanoseconds'
   | 'text'
   | 'null'
@@ -104,7 +106,7 @@ export function shapeOf(type: DataType): Shape {
       return type.kind
     case 'timestamp':
       if (type.unit === 'ns') return 'nanoseconds'
-      return type.meaning === 'instant' ? 'instant' : 'other'
+      return type.meaning === 'instant' ? 'instant' : 'wall-clock'
     case 'timestamptz':
       return type.meaning === 'local-text' ? 'other' : 'instant'
     case 'boolean':
@@ -136,6 +138,7 @@ export function valueShape(value: SqlValue): Shape {
   if (typeof value === 'string') return 'text'
   if (isTemporal(value)) {
     const { sql } = temporalType(value)
+    if (sql === 'timestamp') return 'wall-clock'
     return sql === 'date' || sql === 'text' ? sql : sql === 'timestamptz' ? 'instant' : 'other'
   }
   if (typeof value !== 'number') return 'other'
@@ -191,6 +194,11 @@ export function itemShape(list: Shape): Shape {
 
 export function isNumber(shape: Shape): boolean {
   return isDouble(shape) || isDecimal(shape) || shape === 'integer' || shape === 'bigint' || shape === 'wide'
+}
+
+/** Whether it is the shape of timestamps that read the same in every time zone. */
+export function isWallClock(shape: Shape): boolean {
+  return shape === 'wall-clock' || shape === 'nanoseconds'
 }
 
 /** Whether it is the shape of nothing but NULL. */

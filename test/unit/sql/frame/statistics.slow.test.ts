@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest'
-import { createLocal, ntile, sequence, sql, struct, udf } from '../../../../src/index.ts'
+import { array, concat, createLocal, greatest, least, ntile, sequence, sql, struct, udf, when } from '../../../../src/index.ts'
 
 const mesh = createLocal()
 afterAll(() => mesh[Symbol.asyncDispose]())
@@ -213,6 +213,94 @@ test('sampleBy finds the values of any type, and draws as sample does', async ()
   expect(await ofA(rows.sampleBy('kind', { a: 0.3, b: 1 }, 7))).toEqual(await ofA(rows.sample(0.3, 7)))
   await expect(size('n', { null: 1 })).rejects.toThrow('pass a Map with the key null')
   expect(() => rows.sampleBy('n', { 0: 2 })).toThrow('a fraction from 0 to 1')
+})
+
+test.each([
+  ['true', { True: 1 }, 5],
+  ['0.1::float', { 0.1: 1 }, 5],
+  ['0.1::float', new Map([[Math.fround(0.1), 1]]), 5],
+  [`date '2020-01-02'`, { '2020-01-02': 1 }, 5],
+  [`timestamptz '2020-01-02 03:00Z'`, { '2020-01-02T03:00:00.000Z': 1 }, 5],
+  ['true', { ture: 1 }, `'ture'`],
+  ['true', new Map([[2, 1]]), 'has no numbers'],
+  [`date '2020-01-02'`, { Monday: 1 }, 'Monday'],
+  [`date '2020-01-02'`, new Map([[new Date('2020-01-02T03:00Z'), 1]]), 'has days'],
+  [`timestamp '2020-01-02'`, { null: 1 }, 'null'],
+  ['uuid()', { first: 1 }, 'first'],
+  ['1', { 0.5: 1 }, 'has whole numbers'],
+  ['1', new Map([[true, 1]]), 'has numbers'],
+  [`'a'`, new Map([[true, 1]]), 'has texts'],
+])('sampleBy of %s matches or refuses %o', async (value, fractions, expected) => {
+  const size = query(`select ${value} as x from range(5)`).sampleBy('x', fractions, 7).count()
+  if (typeof expected === 'number') expect(await size).toBe(expected)
+  else await expect(size).rejects.toThrow(expected)
+})
+
+describe('a Date beside wall-clock times', () => {
+  const timeZone = 'America/New_York'
+  const noon = new Date('2020-01-01T12:00Z')
+  const plainNoon = Temporal.PlainDateTime.from('2020-01-01T12:00')
+  const withNull = (value, options) => query(`select unnest([${value}, null]) as x`, options).orderBy('x')
+  const local = withNull(`timestamp '2020-01-01 12:00'`, { timeZone })
+
+  test('fills a column in UTC, which keeps its type', async () => {
+    const filled = withNull(`timestamp '2020-01-01 12:00'`, {}).fillNulls({ x: noon })
+    expect(await filled.columns()).toEqual([{ name: 'x', type: 'TIMESTAMP' }])
+    expect(await rowsOf(filled)).toEqual([[noon], [noon]])
+  })
+
+  test('is refused by fillNulls elsewhere, like any instant that would shift the other rows', async () => {
+    for (const x of [noon, noon.toTemporalInstant()])
+      await expect(local.fillNulls({ x }).collect()).rejects.toThrow('pass a Temporal.PlainDateTime,')
+    expect(await rowsOf(local.fillNulls({ x: plainNoon }))).toEqual([[noon], [noon]])
+    const instants = local.select(e => ({ x: e.x.cast('TIMESTAMPTZ') }))
+    expect(await rowsOf(instants.fillNulls({ x: noon }))).toEqual([[noon], [new Date('2020-01-01T17:00Z')]])
+
+    const days = withNull(`date '2020-01-01'`, { timeZone })
+    const day = new Date('2020-01-01')
+    await expect(days.fillNulls({ x: noon }).collect()).rejects.toThrow('pass a Temporal.PlainDate,')
+    for (const x of [day, plainNoon.toPlainDate()])
+      expect(await rowsOf(days.fillNulls({ x }))).toEqual([[day], [day]])
+  })
+
+  test.each([
+    ['coalesce', (x, time) => x.coalesce(time)],
+    ['coalesce', (x, time) => x.max().over().truncate('hour').coalesce(time)],
+    ['coalesce', (x, time) => x.format('%Y %j %H').parseTimestamp('%Y %j %H').coalesce(time)],
+    ['when', (x, time) => when(x.isNull(), time).otherwise(x)],
+    ['greatest', (x, time) => greatest(x, time)],
+    ['least', (x, time) => least(time, x)],
+    ['lead', (x, time) => x.lead(1, time).over({ orderBy: x })],
+    ['array', (x, time) => array(time, x).at(0)],
+    ['concat', (x, time) => concat([time], array(x)).at(0)],
+    ['union', (x, time) => array(x).union([time]).at(-1)],
+  ])('is refused by %s outside UTC', async (name, call) => {
+    await expect(column(local, e => call(e.x, noon))).rejects.toThrow(`${name}() cannot combine wall-clock`)
+    expect(await column(local, e => call(e.x, plainNoon))).toEqual([noon, noon])
+  })
+
+  test('is an instant in comparisons, as in SQL', async () => {
+    const matches = time => column(local, e => array(e.x.eq(time), e.x.isIn([time]), e.x.le(time)))
+    expect((await matches(noon))[1]).toEqual([false, false, false])
+    for (const time of [new Date('2020-01-01T17:00Z'), plainNoon])
+      expect((await matches(time))[1]).toEqual([true, true, true])
+  })
+
+  test.each(['timestamp', 'timestamp_ns', 'timestamptz', 'date'])(
+    'finds the %s that it was read from, as a key of sampleBy',
+    async type => {
+      const times = withNull(`'2020-01-01 12:00:00.123456'::${type}`, { timeZone })
+      const [, x] = await column(times, e => e.x)
+      expect(await times.sampleBy('x', new Map([[x, 1]]), 7).count()).toBe(1)
+    },
+  )
+
+  test('keeps its microseconds as a constant', async () => {
+    const times = withNull(`timestamp '2020-01-01 12:00:00.123456'`, {})
+    const [, x] = await column(times, e => e.x)
+    expect(await column(times.fillNulls({ x }), e => e.x.format('%f'))).toEqual(['123456', '123456'])
+    expect(await column(times, e => e.x.eq(x))).toEqual([null, true])
+  })
 })
 
 test('groups have a count, and dropNulls tests all columns without names', async () => {
