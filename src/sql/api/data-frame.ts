@@ -539,7 +539,7 @@ export class DataFrame<
 
   /**
    * Returns the values of a numeric column at these fractions of its sorted rows, or `[]` if it has none. It skips NULL
-   * and NaN, and does not interpolate. An action.
+   * and NaN, and does not interpolate. It fails if a number cannot hold such a value. An action.
    * @param relativeError The error that the caller accepts. The values are always exact.
    * @example
    * const df = mesh.sql('select unnest([1, 2, 3, 10]) as n').toDF()
@@ -566,9 +566,10 @@ export class DataFrame<
   ): Promise<number[] | number[][]> {
     const isError = typeof relativeError === 'number' && relativeError >= 0
     checkArgument(isError, 'approxQuantile', 'a relative error from 0 on', relativeError)
-    const step = summaries.quantiles(namesOf('approxQuantile', [names].flat()), fractions)
-    const found = await this.#value<(number[] | null)[]>('approxQuantile', step, options)
-    const lists = found.map(list => list ?? [])
+    const columns = namesOf('approxQuantile', [names].flat())
+    const step = summaries.quantiles(columns, fractions)
+    const found = await this.#value<summaries.FoundQuantiles>('approxQuantile', step, options)
+    const lists = summaries.quantileLists(columns, found)
     return typeof names === 'string' ? lists[0]! : lists
   }
 
@@ -581,10 +582,7 @@ export class DataFrame<
    */
   async corr(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<number> {
     namesOf('corr', [a, b])
-    return (
-      (await this.#value<number | null>('corr', summaries.pairStatistic('corr', 'corr', a, b), options)) ??
-      NaN
-    )
+    return (await this.#value<number | null>('corr', summaries.pairStatistic('corr', a, b), options)) ?? NaN
   }
 
   /**
@@ -596,19 +594,13 @@ export class DataFrame<
    */
   async cov(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<number> {
     namesOf('cov', [a, b])
-    return (
-      (await this.#value<number | null>(
-        'cov',
-        summaries.pairStatistic('cov', 'covar_samp', a, b),
-        options,
-      )) ?? 0
-    )
+    return (await this.#value<number | null>('cov', summaries.pairStatistic('cov', a, b), options)) ?? 0
   }
 
   /**
    * Counts the rows for each pair of values. The result has a row for each value of `a`, as text in the column `a_b`,
-   * and a column for each of at most 1,000 values of `b`. NULL is `null` in both. An action, because the values decide
-   * the columns. It shuffles and caches only the counts.
+   * and a column for each of at most 1,000 values of `b`. That of NULL is named `null`. An action, because the values
+   * decide the columns. It shuffles and caches only the counts.
    * @example
    * const sales = mesh.parallelize([{ shop: 'Oslo', item: 'tea' }, { shop: 'Rome', item: 'cup' }], 1).toDF()
    * const counts = await sales.crosstab('shop', 'item')
@@ -617,7 +609,7 @@ export class DataFrame<
   async crosstab(a: ColumnName<Row>, b: ColumnName<Row>, options?: ActionOptions): Promise<DataFrame> {
     namesOf('crosstab', [a, b])
     const max = summaries.CROSSTAB_COLUMNS_MAX
-    const counts = this.#then<{ column: string }>('crosstab', summaries.pairCounts(a, b)).cache()
+    const counts = this.#then<{ column: string | null }>('crosstab', summaries.pairCounts(a, b)).cache()
     const found = await counts
       .select('column')
       .distinct()

@@ -670,7 +670,8 @@ export interface Expr<out T> {
    */
   lastDay<A extends Time>(this: Expr<A>): Of<Date, A>
   /**
-   * The whole seconds since 1970 in UTC. A date or a wall-clock time is taken to be in the query's time zone.
+   * The seconds since 1970 in UTC, rounded towards zero. A date or a wall-clock time is taken to be in the query's time zone,
+   * as by `cast('TIMESTAMPTZ')`: in an hour that repeats, it is the later instant.
    * @example
    * const df = mesh.sql(`select timestamptz '1970-01-01 00:01:30Z' as sold`).toDF()
    * await df.select(e => ({ seconds: e.sold.unixTimestamp() })).first() // → { seconds: 90 }

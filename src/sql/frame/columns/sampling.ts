@@ -9,7 +9,15 @@ import { constantLike } from '../methods/conditions.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
 import { isFraction } from '../methods/statistics.ts'
 import { unusedName } from '../tree/query.ts'
-import { asDecimalShape, isDecimal, isNumber, isUntyped, isWallClock, valueShape, type Shape } from '../tree/shape.ts'
+import {
+  asDecimalShape,
+  isDecimal,
+  isNumber,
+  isUntyped,
+  isWallClock,
+  valueShape,
+  type Shape,
+} from '../tree/shape.ts'
 import { applied, parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count, rowNumber, sql as template } from './functions.ts'
@@ -84,7 +92,8 @@ function isInStratum(name: string, column: Term, key: Term): Sql {
   if (isNumber(key.shape)) throw refusal('no numbers')
   const value = valueOf(key)
   if (column.shape === 'text' && key.shape !== 'text') throw refusal('texts')
-  if (types.isDate(value) && column.shape === 'date' && !isDay(value)) throw refusal('days, which are at midnight UTC')
+  if (types.isDate(value) && column.shape === 'date' && !isDay(value))
+    throw refusal('days, which are at midnight UTC')
   // A key is a value of the column, and a wall-clock time is read as the Date that has this time in UTC.
   if (types.isDate(value) && isWallClock(column.shape)) return sql`${column} = ${applied(atUtc, key.sql)}`
   // A text takes the column's type, or fails the query.

@@ -4,12 +4,12 @@ import { asText } from '../compiler/conversions.ts'
 import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'
 import { checkArgument } from '../methods/arguments.ts'
-import { arrayNode } from '../methods/nested.ts'
+import { arrayNode, structNode } from '../methods/nested.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
-import { isFraction, quantilesNode } from '../methods/statistics.ts'
+import { correlation, isFraction, quantilesNode } from '../methods/statistics.ts'
 import { lambda } from '../tree/lambdas.ts'
-import { isNumber, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
-import { keyword, parameter, separated, sql, type Term } from '../tree/sql.ts'
+import { isDouble, isNumber, isUntyped, isWallClock, itemShape, type Shape } from '../tree/shape.ts'
+import { keyword, parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count } from './functions.ts'
 
@@ -77,7 +77,7 @@ function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic
     named.length === 0 ? nodeOf([]) : arrayNode(named.map(each => aggregates[each].cast('VARCHAR')))
   if (percents.length === 0) return texts
 
-  const hasOwnQuantiles = isNumber(shape) || shape === 'date' || shape === 'instant'
+  const hasOwnQuantiles = isNumber(shape) || shape === 'date' || shape === 'instant' || isWallClock(shape)
   const found = quantilesNode(
     hasOwnQuantiles ? column : number,
     percents.map(each => fractionOf(each)!),
@@ -92,38 +92,62 @@ function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic
 }
 
 /** One row, whose column `value` is an aggregate of two columns, or NULL. */
-export function pairStatistic(method: string, aggregate: string, a: string, b: string): UnaryOperation {
-  const render = ([x, y]: readonly Term[]): Term => ({
-    sql: sql`${keyword(aggregate)}(${x!}, ${y!})`,
-    shape: 'double',
-  })
-  const value = callNode(method, [numbersOf(method, a), numbersOf(method, b)], render, { role: 'aggregate' })
+export function pairStatistic(method: 'corr' | 'cov', a: string, b: string): UnaryOperation {
+  const render = ([x, y]: readonly Term[]): Term => {
+    const of = (aggregate: string): Sql => sql`${keyword(aggregate)}(${x!}, ${y!})`
+    return { sql: method === 'corr' ? correlation(of) : of('covar_samp'), shape: 'double' }
+  }
+  const operands = [a, b].map(name => numbersOf(method, name, asDouble))
+  const value = callNode(method, operands, render, { role: 'aggregate' })
   return { op: 'agg', keys: [], columns: [['value', value]] }
 }
 
-/** One row, whose column `value` has the list of quantiles of each column, or NULL in place of a list. */
+/** One row, whose column `value` is a struct with the list of quantiles of each column, or NULL in place of a list. */
 export function quantiles(names: readonly string[], fractions: readonly number[]): UnaryOperation {
   const areFractions = Array.isArray(fractions) && fractions.length > 0 && fractions.every(isFraction)
   checkArgument(areFractions, 'approxQuantile', 'a list of fractions from 0 to 1, such as [0.5]', fractions)
-  const lists = names.map(name => {
-    const values = new Expr<number>(numbersOf('approxQuantile', name)).nullIf(NaN)
-    return new Expr(quantilesNode(values, fractions))
+  const withoutNan = (column: Term): Term =>
+    isDouble(column.shape) || isUntyped(column.shape)
+      ? { sql: sql`nullif(${asDouble(column)}, CAST('NaN' AS DOUBLE))`, shape: 'double' }
+      : column
+  const lists = names.map((name, at) => {
+    const values = new Expr(numbersOf('approxQuantile', name, withoutNan))
+    return [`q${at}`, new Expr(quantilesNode(values, fractions))] as const
   })
-  return { op: 'agg', keys: [], columns: [['value', arrayNode(lists)]] }
+  return { op: 'agg', keys: [], columns: [['value', structNode(Object.fromEntries(lists))]] }
 }
 
-function numbersOf(method: string, name: string): ExpressionNode {
+/** The value that the query of `quantiles` returns. */
+export type FoundQuantiles = Record<string, (number | bigint)[] | null>
+
+/** @throws SQL_INVALID for an integer that a number would round */
+export function quantileLists(names: readonly string[], found: FoundQuantiles): number[][] {
+  return Object.values(found).map((list, at) =>
+    (list ?? []).map(value => {
+      if (typeof value === 'number' || Number.isSafeInteger(Number(value))) return Number(value)
+      throw sqlInvalid(
+        `approxQuantile() found ${value} in column "${names[at]}", which is beyond 2^53: ` +
+          'use approxPercentile() in agg() for a bigint, or cast the column to DOUBLE to round',
+      )
+    }),
+  )
+}
+
+function asDouble(number: Term): Term {
+  return { sql: sql`CAST(${number} AS DOUBLE)`, shape: 'double' }
+}
+
+function numbersOf(method: string, name: string, convert: (column: Term) => Term): ExpressionNode {
   return callNode('cast', [columnNode(name)], ([column]) => {
     if (!isNumber(column!.shape) && !isUntyped(column!.shape))
       throw sqlInvalid(`${method}() needs numbers, which column "${name}" does not have: cast it to DOUBLE`)
-    return { sql: sql`CAST(${column!} AS DOUBLE)`, shape: 'double' }
+    return convert(column!)
   })
 }
 
 /** A row for each pair of values that occurs, with their texts as `row` and `column`, and its count as `n`. */
 export function pairCounts(a: string, b: string): UnaryOperation {
-  const textOf = (name: string): ExpressionNode =>
-    nodeOf(new Expr<unknown>(columnNode(name)).cast('VARCHAR').coalesce('null'))
+  const textOf = (name: string): ExpressionNode => nodeOf(new Expr<unknown>(columnNode(name)).cast('VARCHAR'))
   const texts: NamedNodes = Object.entries({ row: textOf(a), column: textOf(b) })
   return {
     op: 'derived',
@@ -135,12 +159,13 @@ export function pairCounts(a: string, b: string): UnaryOperation {
 }
 
 /** Turns the result of `pairCounts` into a table. @param title The name of its first column. */
-export function crosstab(title: string, values: readonly string[]): UnaryOperation {
-  const sorted = values.toSorted()
-  const names = columnNames(title, sorted)
+export function crosstab(title: string, values: readonly (string | null)[]): UnaryOperation {
+  // The sort takes NULL for the text 'null', and keeps it behind that text, so that it is NULL that gets a suffix.
+  const sorted = values.toSorted((a, b) => Number(a === null) - Number(b === null)).toSorted()
+  const names = columnNames(title, sorted.map(String))
   const cells: NamedNodes = sorted.map((value, at) => {
     const render = ([column, n]: readonly Term[]): Term => ({
-      sql: sql`coalesce(max(${n!}) FILTER (WHERE ${column!} = ${parameter(value)}), 0)`,
+      sql: sql`coalesce(max(${n!}) FILTER (WHERE ${column!} IS NOT DISTINCT FROM ${parameter(value)}), 0)`,
       shape: 'wide',
     })
     return [`n${at}`, callNode('sum', ['column', 'n'].map(columnNode), render, { role: 'aggregate' })]

@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { asNested, failure } from '../compiler/conversions.ts'
 import { NO_LIST } from '../compiler/explode.ts'
@@ -54,7 +55,9 @@ export function sequenceNode(operands: readonly unknown[]): CallNode {
     const areDays = ends.length > 0 && ends.every(({ shape }) => shape === 'date')
     if (!areDays && !ends.every(({ shape }) => isNumber(shape)))
       throw sqlInvalid(
-        "sequence() takes two whole numbers or two dates: for times, use unixTimestamp() or cast('DATE')",
+        operands.slice(0, 2).some(types.isDate)
+          ? "sequence() takes days, but a Date is a time: pass Temporal.PlainDate.from('2024-01-01'), or lit(date).cast('DATE')"
+          : "sequence() takes two whole numbers or two dates: for times, such as a column of Date values, use unixTimestamp() or cast('DATE')",
       )
     const integer = (term: Term): Sql => sql`CAST(${wholeNumber('sequence', term)} AS BIGINT)`
     const end = areDays ? (term: Term): Sql => sql`CAST(${term} AS DATE)` : integer

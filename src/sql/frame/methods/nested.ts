@@ -49,7 +49,8 @@ export function structNode(given: Readonly<Record<string, unknown>>): CallNode {
 }
 
 export function arrayNode(elements: readonly unknown[]): CallNode {
-  const render: CallNode['render'] = (terms, context) => listOf(alternatives('array', terms, context).map(asNested))
+  const render: CallNode['render'] = (terms, context) =>
+    listOf(alternatives('array', terms, context).map(asNested))
   return callNode('array', elements.map(nodeOf), render, { passesValues: true })
 }
 

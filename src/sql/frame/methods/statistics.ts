@@ -1,3 +1,4 @@
+import { failure } from '../compiler/conversions.ts'
 import type { RenderContext } from '../compiler/expression-tree.ts'
 import { reusing } from '../tree/lambdas.ts'
 import { isDecimal, type Shape } from '../tree/shape.ts'
@@ -11,6 +12,9 @@ import { callNode, nodeOf } from './nodes.ts'
 
 const ALWAYS_FINITE: readonly Shape[] = ['integer', 'bigint', 'wide', 'null']
 
+/** Within these distances between the least and greatest value, a DOUBLE holds the sums of fourth powers. */
+const SPREADS = sql`BETWEEN 1e-60 AND 1e60`
+
 /** Calls an aggregate of DuckDB for the current rows. */
 type Call = (name: string) => Sql
 
@@ -22,7 +26,9 @@ export const STATISTIC_METHODS = {
   skewness: standardized(populationSkewness),
   kurtosis: standardized(of => of('kurtosis_pop')),
   // DuckDB also gives NaN for a constant column or a single row, whose covariance is no NaN.
-  corr: ofPairs(of => sql`if(isnan(${of('covar_samp')}) OR NOT isnan(${of('corr')}), ${of('corr')}, NULL)`),
+  corr: ofPairs(
+    of => sql`if(isnan(${of('covar_samp')}) OR NOT isnan(${of('corr')}), ${correlation(of)}, NULL)`,
+  ),
   covarSamp: ofPairs(of => of('covar_samp')),
   covarPop: ofPairs(of => of('covar_pop')),
   approxPercentile(name, self, fraction) {
@@ -47,6 +53,12 @@ export function quantilesNode(column: unknown, fractions: readonly number[]): Re
     shape: { item: value!.shape },
   })
   return callNode('approxQuantile', [nodeOf(column)], render, { role: 'aggregate', passesValues: true })
+}
+
+/** Rounding can take DuckDB's result just beyond 1 or -1. */
+export function correlation(of: Call): Sql {
+  const r = of('corr')
+  return sql`if(isfinite(${r}) AND abs(${r}) > 1, sign(${r}), ${r})`
 }
 
 /** As a DECIMAL, a long fraction would keep the planner from distributing its quantile. */
@@ -82,8 +94,12 @@ function standardized(formula: (of: Call) => Sql): Method {
     const greatest = sql`CAST(${overRows(sql`max(${value})`, context)} AS DOUBLE)`
     const result = formula(overFinite(value, context))
     const isFinite = sql`isfinite(${least}) AND isfinite(${greatest})`
+    const spread = sql`(${greatest} - ${least})`
+    const reason =
+      'is too small or large a range of values for skewness() and kurtosis(): multiply them by a constant first'
+    const checked = sql`WHEN ${spread} ${SPREADS} THEN ${result} WHEN ${spread} > 0 THEN ${failure(spread, reason)}`
     return {
-      sql: sql`(CASE WHEN NOT (${isFinite}) THEN CAST('NaN' AS DOUBLE) WHEN ${least} < ${greatest} THEN ${result} END)`,
+      sql: sql`(CASE WHEN NOT (${isFinite}) THEN CAST('NaN' AS DOUBLE) ${checked} END)`,
       shape: 'double',
     }
   })

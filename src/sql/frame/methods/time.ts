@@ -30,11 +30,8 @@ export const TIME_METHODS = {
   dayOfYear: part(time => sql`dayofyear(${time})`),
   weekOfYear: part(time => sql`weekofyear(${time})`),
   lastDay: returning('date', time => sql`last_day(${asTime(time)})`),
-  // Outside UTC, the cast takes a date or a wall-clock time to be in the query's zone.
-  unixTimestamp: returning(
-    'wide',
-    time => sql`CAST(trunc(epoch(CAST(${asTime(time)} AS TIMESTAMPTZ))) AS BIGINT)`,
-  ),
+  // Outside UTC, the cast takes a date or a wall-clock time to be in the query's zone. The DOUBLE of epoch() would round.
+  unixTimestamp: returning('wide', time => sql`(epoch_us(CAST(${asTime(time)} AS TIMESTAMPTZ)) // 1000000)`),
   truncate(name, self, given) {
     const unit = unitArgument(name, given)
     return callNode(name, [nodeOf(self)], ([time]) =>

@@ -7,7 +7,7 @@ export const NUMBER_REMEDIES: Remedies = {
   ...sameInDuckDb('bin hex', 'VARCHAR', '@n'),
   ...sameInDuckDb('bit_count', 'INTEGER', '@n'),
   ln: 'e.x.log()',
-  expm1: 'e.x.exp().sub(1)',
+  expm1: template('DOUBLE', 'tanh(@x / 2) * (exp(@x) + 1)'),
   power: 'e.x.pow(2)',
   hypot: 'e.x.pow(2).add(e.n.pow(2)).sqrt()',
   csc: 'lit(1).div(e.x.sin())',

@@ -44,6 +44,14 @@ async function paste(code: string): Promise<void> {
   if (result?.[Symbol.asyncIterator] !== undefined) await Array.fromAsync(result)
 }
 
+test('the hint for expm1 keeps the digits of small values', async () => {
+  const values = [-2000, -1e-9, 1e-20, 0.5, 700]
+  const code = `return e => ({ y: ${hintOf(shoal.lit(1), 'expm1')} })`
+  const numbers = mesh.sql('select unnest($values) as x', { values: { values } }).toDF().orderBy('x')
+  const rows = await numbers.select(compileFunction(code, ['sql'])(shoal.sql)).collect()
+  expect(rows.map(({ y }, at) => y / Math.expm1(values[at]))).toEqual(values.map(() => expect.closeTo(1, 14)))
+})
+
 test.each(
   [
     [read(), FRAME_REMEDIES],

@@ -1,5 +1,18 @@
 import { afterAll, describe, expect, test } from 'vitest'
-import { array, concat, createLocal, greatest, least, ntile, sequence, sql, struct, udf, when } from '../../../../src/index.ts'
+import {
+  array,
+  concat,
+  createLocal,
+  greatest,
+  least,
+  lit,
+  ntile,
+  sequence,
+  sql,
+  struct,
+  udf,
+  when,
+} from '../../../../src/index.ts'
 
 const mesh = createLocal()
 afterAll(() => mesh[Symbol.asyncDispose]())
@@ -27,6 +40,18 @@ describe('moments', () => {
     [`1, 2, 4, '-inf'::double`, [NaN, NaN, NaN]],
   ])('of %s', async (values, expected) => {
     expect(await rowsOf(query(`select unnest([${values}]) as x`).agg(momentsOf))).toEqual([expected])
+  })
+
+  test.each([{}, DISTRIBUTED])('are right or refused at extreme scales, with the tuning %o', async tuning => {
+    const rows = mesh.parallelize([1, 2, 3, 4, 10], 2).map(n => ({ n }))
+    await rows.saveAsParquet('/scaled', { mode: 'ignore' })
+    const scaled = (factor, name) =>
+      rowsOf(mesh.read.parquet('/scaled', { tuning }).agg(e => ({ v: e.n.mul(factor)[name]() })))
+    for (const [name, expected] of Object.entries({ skewness: 1.138419958, kurtosis: -0.212 })) {
+      for (const factor of [1e-60, 1e59]) expect(await scaled(factor, name)).toEqual([[close(expected)]])
+      for (const factor of [1e-200, 1e-90, 1e110])
+        await expect(scaled(factor, name)).rejects.toThrow(/multiply them by a constant|out of range/)
+    }
   })
 
   test('are merged from one pass over partitions of any size, also far from zero', async () => {
@@ -62,6 +87,19 @@ test('corr and cov skip the rows with a NULL, and have a value for any input', a
   await expect(points.corr('x', 'y', 'spearman')).rejects.toThrow('corr(): the options are')
 })
 
+test.each([3.3, -3.3])('corr of a line with the slope %d stays within -1 and 1', async slope => {
+  const line = query(
+    'select range % 200 as g, (range * 0.1 + 0.7)::double as x from range(1400)',
+  ).withColumns(e => ({ y: e.x.mul(slope) }))
+  const found = await line
+    .groupBy('g')
+    .agg(e => ({ r: e.x.corr(e.y), plain: sql('DOUBLE')`corr(${e.x}, ${e.y})` }))
+    .collect()
+  expect(Math.max(...found.map(({ r }) => Math.abs(r)))).toBe(1)
+  const { g } = found.find(({ plain }) => Math.abs(plain) > 1)
+  expect(await line.where(e => e.g.eq(g)).corr('x', 'y')).toBe(Math.sign(slope))
+})
+
 test('summary has values of each column as its quantiles', async () => {
   expect(await rowsOf(points.select('x', 'g').summary())).toEqual([
     ['count', '5', '6'],
@@ -80,6 +118,8 @@ test('summary has values of each column as its quantiles', async () => {
     ['99.9%', '1.50', '2026-03-01', null, '7', null],
     ['count_distinct', '1', '1', '1', '1', '0'],
   ])
+  const times = query(`select timestamp '2026-03-01 06:00' as wall, wall::timestamp_ns as fine`)
+  expect(await rowsOf(times.summary('50%'))).toEqual([['50%', '2026-03-01 06:00:00', '2026-03-01 06:00:00']])
   expect(await rowsOf(none.select('x').summary('count', '50%'))).toEqual([
     ['count', '0'],
     ['50%', null],
@@ -105,7 +145,26 @@ test('approxQuantile skips NULL and NaN, also if its selection is distributed', 
   await expect(points.approxQuantile('x', [50])).rejects.toThrow('fractions from 0 to 1')
 })
 
+test('approxQuantile refuses a value that a number would round', async () => {
+  const ids = query(`select unnest([1, 9007199254740991, 9007199254740993]) as id, id::decimal(38, 0) as long,
+    2.50 as price, null as nothing`)
+  expect(await ids.approxQuantile(['id', 'long', 'price', 'nothing'], [0])).toEqual([[1], [1], [2.5], []])
+  expect(await ids.approxQuantile('id', [0.5])).toEqual([Number.MAX_SAFE_INTEGER])
+  await expect(ids.approxQuantile('id', [1])).rejects.toThrow('9007199254740993 in column "id"')
+  await expect(ids.approxQuantile('long', [1])).rejects.toThrow('9007199254740993')
+  expect(await ids.agg(e => ({ v: e.id.approxPercentile(1) })).first()).toEqual({ v: 9007199254740993n })
+})
+
 describe('crosstab', () => {
+  test(`keeps NULL and the text 'null' apart`, async () => {
+    const texts = query(`select unnest([null, 'null', 'null', 'z']) as a, a as b`)
+    expect(await (await texts.crosstab('a', 'b')).orderBy('a_b').collect()).toEqual([
+      { a_b: null, null: 0, null_1: 1, z: 0 },
+      { a_b: 'null', null: 2, null_1: 0, z: 0 },
+      { a_b: 'z', null: 0, null_1: 0, z: 1 },
+    ])
+  })
+
   test('counts each pair', async () => {
     expect(await (await points.crosstab('g', 'k')).orderBy('g_k').collect()).toEqual([
       { g_k: 'a', l: 0, m: 1, null: 0, s: 2 },
@@ -118,7 +177,7 @@ describe('crosstab', () => {
     const values = ['', 'A', 'a', 'a', 'a_1', '__proto__', 'row_n', `"'); --`]
     const odd = query('select null as "row", unnest($values) as n', { values: { values } })
     expect(await (await odd.crosstab('row', 'n')).collect()).toEqual([
-      { row_n: 'null', _1: 1, [`"'); --`]: 1, A: 1, __proto___1: 1, a_2: 2, a_1: 1, row_n_1: 1 },
+      { row_n: null, _1: 1, [`"'); --`]: 1, A: 1, __proto___1: 1, a_2: 2, a_1: 1, row_n_1: 1 },
     ])
   })
 
@@ -334,6 +393,34 @@ test('unixTimestamp takes dates and wall-clock times to be in the zone of the qu
   expect(await seconds.first()).toEqual({ d: 82_800, w: -1, i: 60 })
 })
 
+test('unixTimestamp is exact in far years', async () => {
+  const ends = query(
+    `select unnest(['9999-12-31 23:59:59.999999', '0001-01-01 00:00:00.000001', 'infinity'])::timestamp as t`,
+  )
+  expect(await column(ends.orderBy('t'), e => e.t.unixTimestamp())).toEqual([
+    -62_135_596_799,
+    253_402_300_799,
+    null,
+  ])
+})
+
+test.each(['2024-11-03T01:30', '2024-03-10T02:30'])(
+  'unixTimestamp of %s, as clocks change, agrees with a cast',
+  async time => {
+    const timeZone = 'America/New_York'
+    const { epochMilliseconds } = Temporal.PlainDateTime.from(time).toZonedDateTime(timeZone, {
+      disambiguation: 'later',
+    })
+    const row = query(`select '${time}'::timestamp as t, t::timestamptz as instant`, { timeZone })
+    const instant = new Date(epochMilliseconds)
+    expect(
+      await rowsOf(
+        row.select(e => ({ s: e.t.unixTimestamp(), cast: e.t.cast('TIMESTAMPTZ'), sql: e.instant })),
+      ),
+    ).toEqual([[epochMilliseconds / 1000, instant, instant]])
+  },
+)
+
 test('sequence counts numbers, bigints and days, and fails for a step that leads away', async () => {
   const ends = query(`select 3 as n, 3::bigint as big, date '2024-02-28' as day, null::int as unknown`)
   const first = async pick => (await column(ends, pick))[0]
@@ -347,6 +434,11 @@ test('sequence counts numbers, bigints and days, and fails for a step that leads
   ])
   await expect(first(e => sequence(1, e.n, -1))).rejects.toThrow('does not lead from its start')
   await expect(first(e => sequence(1, e.day))).rejects.toThrow('two whole numbers or two dates')
+  const date = new Date('2024-01-01')
+  await expect(first(() => sequence(date, date))).rejects.toThrow('a Date is a time: pass Temporal.PlainDate')
+  expect(await first(() => sequence(Temporal.PlainDate.from('2024-01-01'), lit(date).cast('DATE')))).toEqual([
+    date,
+  ])
 })
 
 test.each([
