@@ -1,4 +1,5 @@
 import { inspect, types } from 'node:util'
+import { exactIsoText } from '../../../base/date-remainder.ts'
 import { atUtc, isDay } from '../../duckdb/instants.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -9,15 +10,7 @@ import { constantLike } from '../methods/conditions.ts'
 import { callNode, nodeOf } from '../methods/nodes.ts'
 import { isFraction } from '../methods/statistics.ts'
 import { unusedName } from '../tree/query.ts'
-import {
-  asDecimalShape,
-  isDecimal,
-  isNumber,
-  isUntyped,
-  isWallClock,
-  valueShape,
-  type Shape,
-} from '../tree/shape.ts'
+import { asDecimalShape, isDecimal, isNumber, isUntyped, valueShape, type Shape } from '../tree/shape.ts'
 import { applied, parameter, separated, sql, type Sql, type Term } from '../tree/sql.ts'
 import { Expr } from './expr.ts'
 import { count, rowNumber, sql as template } from './functions.ts'
@@ -95,7 +88,10 @@ function isInStratum(name: string, column: Term, key: Term): Sql {
   if (types.isDate(value) && column.shape === 'date' && !isDay(value))
     throw refusal('days, which are at midnight UTC')
   // A key is a value of the column, and a wall-clock time is read as the Date that has this time in UTC.
-  if (types.isDate(value) && isWallClock(column.shape)) return sql`${column} = ${applied(atUtc, key.sql)}`
+  if (types.isDate(value) && column.shape === 'wall-clock') return sql`${column} = ${applied(atUtc, key.sql)}`
+  // A parameter would lose the nanoseconds.
+  if (types.isDate(value) && column.shape === 'nanoseconds')
+    return sql`${column} = CAST(${parameter(exactIsoText(value).slice(0, -1))} AS TIMESTAMP_NS)`
   // A text takes the column's type, or fails the query.
   return sql`${column} = ${constantLike(column, key)}`
 }

@@ -348,7 +348,7 @@ describe('a Date beside wall-clock times', () => {
   test.each(['timestamp', 'timestamp_ns', 'timestamptz', 'date'])(
     'finds the %s that it was read from, as a key of sampleBy',
     async type => {
-      const times = withNull(`'2020-01-01 12:00:00.123456'::${type}`, { timeZone })
+      const times = withNull(`'2020-01-01 12:00:00.123456789'::${type}`, { timeZone })
       const [, x] = await column(times, e => e.x)
       expect(await times.sampleBy('x', new Map([[x, 1]]), 7).count()).toBe(1)
     },
