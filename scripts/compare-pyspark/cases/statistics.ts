@@ -179,6 +179,7 @@ export const STATISTIC_CASES = [
             rdd: df.rdd,
           }),
           `df.crosstab("${name}", "g")`,
+          ['crosstab', 2],
         ] as const,
     ),
     ['groupBy', df => df.groupBy('g').count(), 'df.groupBy(g).count()'],

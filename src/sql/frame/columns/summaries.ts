@@ -160,8 +160,10 @@ export function pairCounts(a: string, b: string): UnaryOperation {
 
 /** Turns the result of `pairCounts` into a table. @param title The name of its first column. */
 export function crosstab(title: string, values: readonly (string | null)[]): UnaryOperation {
-  // The sort takes NULL for the text 'null', and keeps it behind that text, so that it is NULL that gets a suffix.
-  const sorted = values.toSorted((a, b) => Number(a === null) - Number(b === null)).toSorted()
+  const texts = values.filter(value => value !== null).toSorted()
+  // NULL follows the text 'null', so that the text keeps its name.
+  const place = texts.findLastIndex(text => text <= 'null') + 1
+  const sorted = values.includes(null) ? [...texts.slice(0, place), null, ...texts.slice(place)] : texts
   const names = columnNames(title, sorted.map(String))
   const cells: NamedNodes = sorted.map((value, at) => {
     const render = ([column, n]: readonly Term[]): Term => ({
