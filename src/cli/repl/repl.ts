@@ -1,8 +1,5 @@
 import { once } from 'node:events'
-import { homedir } from 'node:os'
-import { join } from 'node:path'
 import repl, { type REPLServer } from 'node:repl'
-import { orUndefined } from '../../base/fallbacks.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { transferEvents } from '../../base/process/transfers.ts'
 import { connect, type Mesh } from '../../node/index.ts'
@@ -20,6 +17,8 @@ import { complete, type Completions } from './assist/completion.ts'
 import { helpOn } from './assist/help.ts'
 import { printerOf } from './described.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
+import { escapeOf } from './input/continuation.ts'
+import { setUpHistory } from './input/history.ts'
 import { KeyQueue } from './input/key-queue.ts'
 import { PipedLines } from './input/piped-lines.ts'
 import { OPERATOR_COMMANDS } from './operator-commands.ts'
@@ -31,9 +30,9 @@ import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
 type Done = (error: Error | null, value?: unknown) => void
 type DotCommand = (signal: AbortSignal) => Promise<void>
 
-const PIPED_COMMANDS = ['sql', 'tables', 'help', ...Object.keys(OPERATOR_COMMANDS)]
+const PIPED_COMMANDS = ['sql', 'tables', 'help', 'exit', ...Object.keys(OPERATOR_COMMANDS)]
 /** Those of Node's REPL. A pipe refuses them, instead of taking them for the rest of a chain. */
-const TERMINAL_COMMANDS = ['break', 'clear', 'editor', 'exit', 'load', 'save']
+const TERMINAL_COMMANDS = ['break', 'clear', 'editor', 'load', 'save']
 const HELP = 'List the commands, or explain a function or method: .help df.sample'
 const PROMPT = 'shoal> '
 const UNFINISHED = 'the input ends in the middle of a statement'
@@ -109,14 +108,14 @@ class Session {
       useGlobal: true,
       ignoreUndefined: true,
       writer: value => forTerminal(shown(value)),
-      eval: (source, _context, _file, done) =>
-        this.#isQueryNext ? this.#onQueryInput(server, source, done) : this.#onInput(source, done),
+      // node:repl separates the lines of a statement with carriage returns.
+      eval: (source, _context, _file, done) => this.#onLines(server, source.replaceAll(/\r\n?/g, '\n'), done),
       completer: (line: string, done: (error: Error | null, found: Completions) => void) => {
         void this.#complete(line, done)
       },
     })
     this.#addCommands(server)
-    explainDots(server)
+    explainDots(server, () => this.#dropRest())
     this.#keys = new KeyQueue(server, () => this.#isEvaluating)
     this.#keys.start()
     this.#takeOverInterrupts(server)
@@ -149,6 +148,14 @@ class Session {
         server.close()
       },
     })
+    for (const name of ['break', 'clear']) {
+      const action = (): void => {
+        this.#expectQuery(server, false)
+        server.clearBufferedCommand()
+        server.displayPrompt()
+      }
+      server.defineCommand(name, { help: 'Discard the unfinished statement', action })
+    }
     const listCommands = server.commands['help']?.action
     server.defineCommand('help', {
       help: HELP,
@@ -183,7 +190,10 @@ class Session {
     this.#commandAbort = undefined
   }
 
-  /** Runs piped input to its end, and prints results only. Errors do not end it, but make the exit code 1. */
+  /**
+   * Runs piped input, and prints results only. Errors make the exit code 1. Only a syntax error ends the input, because
+   * the next lines may be the inside of the broken statement.
+   */
   async #readScript(): Promise<void> {
     this.#catchUncaught(() => {})
     process.on('SIGINT', () => this.#interrupt())
@@ -194,34 +204,41 @@ class Session {
     for (let line = await lines.next(); line !== undefined; line = await lines.next()) {
       source += line
       const isCode = !/^\s*(?:\.[a-z]|$)/i.test(source)
-      if (isCode && (await lines.isContinued())) continue
-      if (await this.#runPiped(source)) source = ''
+      if (isCode && (await lines.isContinued(source))) continue
+      const outcome = await this.#runPiped(source)
+      if (outcome !== 'incomplete') source = ''
+      if (outcome === 'invalid') note('the input ends at this error: no later line has run')
+      if (outcome === 'invalid' || outcome === 'exit') break
     }
+    // The writer may keep the pipe open.
+    process.stdin.destroy()
     if (source.trim() !== '')
       this.#report(new ShoalError('SYNTAX_ERROR', { file: 'input', reason: UNFINISHED }, UNFINISHED))
     if (this.#hasFailed) process.exitCode = EXIT_FAILED
   }
 
-  /** @returns false when the statement needs more lines */
-  async #runPiped(source: string): Promise<boolean> {
+  async #runPiped(source: string): Promise<'done' | 'incomplete' | 'invalid' | 'exit'> {
     const query = /^\s*\.sql(?=\s)[ \t]*([^]*)/.exec(source)?.[1]
     const [, name, argument = ''] = /^\s*\.([a-z]\w*)(.*)/i.exec(source) ?? []
     if (query !== undefined) {
-      if (query.startsWith('\n') && !isQueryEnded(query)) return false
+      if (query.startsWith('\n') && !isQueryEnded(query)) return 'incomplete'
       await this.#runCommand(signal => showQuery(this.#mesh, query.trim(), signal))
     } else if (source.trim() === '.tables') {
       await this.#runCommand(signal => showTables(this.#mesh, signal))
+    } else if (name === 'exit' && argument.trim() === '') {
+      return 'exit'
     } else if (name !== undefined) {
       await this.#runCommand(async signal =>
         print(await pipedOutput(name, argument.trim(), this.#mesh, signal)),
       )
+      if (name !== 'help' && !Object.hasOwn(OPERATOR_COMMANDS, name)) return 'invalid'
     } else {
       const prepared = this.#prepare(source)
-      if (prepared === 'incomplete') return false
-      const value = prepared === undefined ? undefined : await this.#evaluate(prepared, source)
+      if (prepared === 'incomplete' || prepared === 'invalid') return prepared
+      const value = await this.#evaluate(prepared, source)
       if (value !== undefined) print(shown(value))
     }
-    return true
+    return 'done'
   }
 
   async #complete(line: string, done: (error: Error | null, found: Completions) => void): Promise<void> {
@@ -239,13 +256,29 @@ class Session {
     note(dim('Ctrl-C cancels a job, Ctrl-D leaves, Tab completes, .help df.sample explains a method'))
   }
 
+  #onLines(server: REPLServer, source: string, done: Done): void {
+    const escape = escapeOf(source, this.#isQueryNext)
+    if (escape === undefined)
+      return this.#isQueryNext ? this.#onQueryInput(server, source, done) : this.#onInput(source, done)
+    // node:repl looks for a command in the first line only.
+    this.#dropRest()
+    this.#expectQuery(server, false)
+    server.commands[escape.name]?.action.call(server, escape.argument)
+  }
+
   #onInput(source: string, done: Done): void {
-    const isEmpty = source.trim() === ''
-    const prepared = isEmpty ? undefined : this.#keys?.isContinued ? 'incomplete' : this.#prepare(source)
+    if (source.trim() === '') return done(null)
+    const prepared = this.#keys?.isContinued(source) === true ? 'incomplete' : this.#prepare(source)
+    if (prepared === 'invalid') this.#dropRest()
     // Called at once, because node:repl opens the next line before anything else happens.
     if (prepared === 'incomplete') done(new repl.Recoverable(new SyntaxError(prepared)))
-    else if (prepared === undefined) done(null)
+    else if (prepared === 'invalid') done(null)
     else void this.#runExclusive(() => this.#evaluate(prepared, source), done)
+  }
+
+  /** The lines that wait may be the inside of a statement that was given up. */
+  #dropRest(): void {
+    if (this.#keys?.drop() === true) note('the lines after it were dropped')
   }
 
   #onQueryInput(server: REPLServer, lines: string, done: Done): void {
@@ -262,8 +295,8 @@ class Session {
     this.#keys?.resume()
   }
 
-  /** Compiles a line. It reports errors instead of throwing them. @returns undefined when there is nothing to run */
-  #prepare(source: string): Prepared | 'incomplete' | undefined {
+  /** Compiles a line. It reports errors instead of throwing them. */
+  #prepare(source: string): Prepared | 'incomplete' | 'invalid' {
     try {
       const prepared = prepare(source, `REPL${this.#snippets + 1}`)
       this.#snippets++
@@ -271,7 +304,7 @@ class Session {
     } catch (error) {
       if (error instanceof IncompleteSnippet) return 'incomplete'
       this.#report(error, source)
-      return undefined
+      return 'invalid'
     }
   }
 
@@ -355,30 +388,17 @@ async function pipedOutput(name: string, argument: string, mesh: Mesh, signal: A
 }
 
 /** Explains a line of a chain that is typed by hand, after the line before has run. */
-function explainDots(server: REPLServer): void {
+function explainDots(server: REPLServer, dropRest: () => void): void {
   const action = (): void => {
     note(
       'the line before has run already: end it with the dot, paste the lines together, or type .editor first',
     )
+    dropRest()
     server.displayPrompt()
   }
   const commands = new Proxy(server.commands, {
-    get: (known, name) => Reflect.get(known, name) ?? (/^\w+\(/.test(String(name)) ? { action } : undefined),
+    get: (known, name) =>
+      Reflect.get(known, name) ?? (/^[\w.]+[(<]/.test(String(name)) ? { action } : undefined),
   })
   Reflect.set(server, 'commands', commands)
-}
-
-/** Undefined for a user without a home directory, as in some containers. */
-function historyAtHome(): string | undefined {
-  return orUndefined(() => join(homedir(), '.shoal_history'))
-}
-
-/** Keeps the history in ~/.shoal_history, or in the file that SHOAL_HISTORY names. The REPL works without one. */
-async function setUpHistory(server: REPLServer): Promise<void> {
-  const filePath = process.env['SHOAL_HISTORY'] ?? historyAtHome()
-  if (filePath === undefined) return
-  const { promise, resolve } = Promise.withResolvers<Error | null>()
-  server.setupHistory({ filePath, onHistoryFileLoaded: error => resolve(error) })
-  const error = await promise
-  if (error !== null) note(`the history cannot be saved: ${error.message}`)
 }

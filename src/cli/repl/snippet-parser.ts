@@ -1,5 +1,5 @@
 import { stripTypeScriptTypes } from 'node:module'
-import { Parser, type Program } from 'acorn'
+import { Parser, type Options, type Program } from 'acorn'
 import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { Edits } from './edits.ts'
@@ -7,6 +7,13 @@ import { Edits } from './edits.ts'
 /** Thrown when the code is not complete: an open bracket, a template, a class without its end. */
 export class IncompleteSnippet extends Error {
   override readonly name = 'IncompleteSnippet'
+}
+
+const OPTIONS: Options = {
+  ecmaVersion: 'latest',
+  sourceType: 'module',
+  allowAwaitOutsideFunction: true,
+  ranges: true,
 }
 
 /** Accepts `export { a }` where an earlier snippet has declared `a`. */
@@ -19,11 +26,52 @@ class SnippetParser extends Parser {
  * @throws IncompleteSnippet, or SYNTAX_ERROR with the line
  */
 export function parseSnippet(source: string, file: string): { text: string; program: Program } {
-  const plain = asJavaScript(source, file)
-  const stripped = plain === undefined ? withoutTypes(source, file) : source
-  const program = plain ?? parsed(stripped, file)
+  const { stripped, program } = parseTypeScript(source.replace(/^#!/, '//'), file)
   const text = withoutExports(stripped, program)
   return { text, program: text === stripped ? program : parsed(text, file) }
+}
+
+/** False for code that is merely unfinished. */
+export function hasSyntaxError(source: string): boolean {
+  try {
+    parseTypeScript(source, '')
+    return false
+  } catch (error) {
+    return !(error instanceof IncompleteSnippet)
+  }
+}
+
+/** Whether a line belongs to the last statement of the source. Its first token decides, so it may be unfinished. */
+export function continuesStatement(source: string, line: string): boolean {
+  // Such a semicolon only guards the bracket after it.
+  if (line.startsWith(';')) return false
+  if (!beginsStatement('', 0, line)) return true
+  try {
+    const { stripped, program } = parseTypeScript(source, '')
+    // A function's head alone is an overload signature, which is stripped. Its body may follow.
+    const hasOnlyTypes = stripped !== source && program.body.every(({ type }) => type === 'EmptyStatement')
+    return hasOnlyTypes || !beginsStatement(stripped, program.body.length, line)
+  } catch (error) {
+    return error instanceof IncompleteSnippet
+  }
+}
+
+/** Whether the parser has finished all statements of `before` when it accepts the first token of the line. */
+function beginsStatement(before: string, statements: number, line: string): boolean {
+  // The parser appends to this program, so its progress is known even if the line has types or errors.
+  const program = SnippetParser.parse('', OPTIONS)
+  let finished: number | undefined
+  const onToken = ({ start }: { start: number }): void => {
+    if (start >= before.length) finished ??= program.body.length
+  }
+  orUndefined(() => SnippetParser.parse(before + line, { ...OPTIONS, program, onToken }))
+  return finished === statements
+}
+
+function parseTypeScript(source: string, file: string): { stripped: string; program: Program } {
+  const plain = asJavaScript(source, file)
+  const stripped = plain === undefined ? withoutTypes(source, file) : source
+  return { stripped, program: plain ?? parsed(stripped, file) }
 }
 
 /** Exported declarations become plain ones, and a default without a name becomes an expression. */
@@ -61,6 +109,9 @@ function withoutTypes(source: string, file: string): string {
     return stripTypeScriptTypes(source)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
+    // The stripper blames `export` for any error in an exported interface, and for its missing end.
+    const unexported = source.replaceAll(/\bexport(?= +interface\b)/g, '      ')
+    if (unexported !== source) withoutTypes(unexported, file)
     // The stack starts with ':3', source lines and a caret. An unexpected end of input has no caret.
     const stack = error.stack ?? ''
     const [, text = '', mark = ''] = /\n(.*)\n( *\^+)/.exec(stack) ?? []
@@ -74,12 +125,7 @@ function withoutTypes(source: string, file: string): string {
 
 function parsed(text: string, file: string): Program {
   try {
-    return SnippetParser.parse(text, {
-      ecmaVersion: 'latest',
-      sourceType: 'module',
-      allowAwaitOutsideFunction: true,
-      ranges: true,
-    })
+    return SnippetParser.parse(text, OPTIONS)
   } catch (error) {
     const {
       message,

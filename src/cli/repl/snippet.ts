@@ -4,7 +4,7 @@ import { assignmentsOf, type Assignment } from './assignments.ts'
 import { Edits } from './edits.ts'
 import type { ImportRequest } from './exports-of.ts'
 import type { Shadows } from './shadows.ts'
-import { parseSnippet } from './snippet-parser.ts'
+import { hasSyntaxError, IncompleteSnippet, parseSnippet } from './snippet-parser.ts'
 import { RUNTIME } from './snippet-runtime.ts'
 
 /** User input, rewritten to run as a script in the global scope. */
@@ -43,10 +43,11 @@ export function snippetOf(source: string, file: string, shadows: Shadows): Snipp
   // A leading brace opens a block in JavaScript, but at a prompt it usually means an object literal.
   if (/^\s*\{/.test(source) && !/;\s*$/.test(source)) {
     try {
-      const script = scriptOf(`(${source.trimEnd()})`, file, shadows)
+      const script = scriptOf(`(${source.trimEnd()}\n)`, file, shadows)
       return { ...script, columnOf: (line, column) => script.columnOf(line, column) - (line === 1 ? 1 : 0) }
     } catch {
-      // It was a block.
+      // It is a block, unless it is only valid as the beginning of an object.
+      if (hasSyntaxError(source) && !hasSyntaxError(`(${source}`)) throw new IncompleteSnippet('open object')
     }
   }
   return scriptOf(source, file, shadows)

@@ -1,8 +1,10 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { beforeAll, expect, test } from 'vitest'
-import { shoal } from '../../support/cli/cli-process.ts'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { commandEnvironment, PROGRAM, shoal } from '../../support/cli/cli-process.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
 import { KEYS, TerminalSession } from '../../support/cli/terminal-session.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
@@ -305,11 +307,80 @@ test('input from a pipe runs dot commands, and explains other lines that begin w
     code: 0,
     stdout: expect.stringMatching(/leads in term[^]*HEALTHY[^]*\n1\.5\n$/),
   })
-  const wrong = await shoal(['repl'], { cwd, env, input: '.editor\n  .toString()\n1 + 1\n' })
-  expect(wrong).toMatchObject({ code: 1, stdout: '2\n' })
-  expect(wrong.stderr).toMatch(
-    /no command \.editor, only \.sql, [^]*no command \.toString.*end the line before/,
-  )
+  const wrong = await shoal(['repl'], { cwd, env, input: '  .map(n => {\n1 + 1\n})\n' })
+  expect(wrong).toMatchObject({ code: 1, stdout: '' })
+  expect(wrong.stderr).toMatch(/no command \.map, only \.sql, .*end the line before/)
+  const left = await shoal(['repl'], { cwd, env, input: '1\n.exit\n2\n' })
+  expect(left).toMatchObject({ code: 0, stdout: '1\n', stderr: '' })
+})
+
+const BROKEN = `'be' + 'fore'\nfunction never() {\n  const s = = 1\n  console.log('in' + 'side')\n}\n`
+
+test('a pipe is answered line by line, and a syntax error ends it although it stays open', async () => {
+  const child = spawn(process.execPath, [PROGRAM, 'repl'], { cwd, env: commandEnvironment(env) })
+  onTestFinished(() => void child.kill())
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (output += String(chunk)))
+  const closed = once(child, 'close')
+  child.stdin.write('#!/usr/bin/env node\n6 * 7\n')
+  await waitFor('the first answer', () => output === '42\n')
+  child.stdin.write('-1\n')
+  await waitFor('the second answer', () => output === '42\n-1\n')
+  child.stdin.write(BROKEN)
+  expect(await closed).toEqual([1, null])
+  expect(output).toMatch(/'before'[^]*SYNTAX_ERROR: line 2[^]*no later line has run/)
+  expect(output).not.toContain('inside')
+})
+
+test('a syntax error in a later line of a block is reported, and drops the rest of a paste', async () => {
+  await using session = await open()
+  for (const paste of [(text: string) => session.paste(text), (text: string) => session.press(text)]) {
+    paste(BROKEN)
+    await session.expect(/'before'[^]*SYNTAX_ERROR: line 2[^]*were dropped\s+shoal> $/)
+  }
+  session.type('if (false) {')
+  await session.expect(/\| $/)
+  session.type(`const s = 'open`)
+  await session.expect(/SYNTAX_ERROR: line 2: Unterminated string[^]*shoal> $/)
+  expect(session.written).not.toContain('inside')
+})
+
+test('lines that arrive together are split as in a file, and lines that are typed ahead are not joined', async () => {
+  const input =
+    'const total = 1\n  + 2\n  - 10\nconst st = { status: 7 }\n  .status\nconst both = Array\n(total, st)\nboth\n'
+  expect(await shoal(['repl'], { cwd, env, input })).toMatchObject({ code: 0, stdout: '[ -7, 7 ]\n' })
+  await using session = await open()
+  session.paste(input)
+  await session.expect(/\[ -7, 7 \]\s+shoal> $/)
+  session.paste('await new Promise(() => {})\n')
+  await session.expect(/\n/)
+  session.type('1000 + 1')
+  // The pause is what is tested.
+  await setTimeout(500)
+  session.type('-2000 - 2')
+  session.press(KEYS.ctrlC)
+  await session.expect(/\n1001\s[^]*\n-2002\s+shoal> $/)
+})
+
+test('.break, .help and .exit work in an unfinished statement', async () => {
+  await using session = await open()
+  for (const [start, command, shown] of [
+    ['[1,', '.break', PROMPT],
+    ['.sql', '.break', PROMPT],
+    ['.sql\rselect', '.break', PROMPT],
+    ['function a() {', '.help', /List the commands[^]*shoal> $/],
+  ] as const) {
+    session.type(start)
+    await session.expect(start === '.sql' ? /sql> $/ : /\| $/)
+    session.type(command)
+    await session.expect(shown)
+    session.type('6 * 7')
+    await session.expect(/\n42\s+shoal> $/)
+  }
+  session.type('[1,')
+  await session.expect(/\| $/)
+  session.type('.exit')
+  expect(await session.exitCode()).toBe(0)
 })
 
 test('Python that fails gets a hint with the TypeScript form; other input gets none', async () => {
@@ -326,13 +397,11 @@ test('Python that fails gets a hint with the TypeScript form; other input gets n
     ['const options = { lambda: 1,, }'],
     ['const sc = mesh; sc.nope()'],
   ]
-  const input = cases.map(([line]) => `${line}\n`).join('')
-  const { code, stderr } = await shoal(['repl'], { cwd, env, input })
-  expect(code).toBe(1)
-  const errors = stderr.split(/^(?=error)/m)
-  expect(errors).toHaveLength(cases.length)
-  for (const [index, [line, hint]] of cases.entries()) {
-    const shown = /^This looks like Python.*\n.*docs\/from-spark\.md/m.exec(errors[index]!)?.[0]
+  await using session = await open()
+  for (const [line, hint] of cases) {
+    session.type(line)
+    const error = await session.expect(/error[^]*shoal> $/)
+    const shown = /^This looks like Python.*\s+.*docs\/from-spark\.md/m.exec(error)?.[0]
     expect(shown, line).toEqual(hint === undefined ? undefined : expect.stringContaining(hint))
   }
 })
@@ -340,7 +409,7 @@ test('Python that fails gets a hint with the TypeScript form; other input gets n
 test("the user's names win over Node's, imports are checked, and edited modules are reloaded", async () => {
   await writeFile(join(cwd, 'package.json'), '{ "type": "commonjs" }')
   const input = SESSION_STEPS.map(([line, shown]) =>
-    shown === undefined ? `${line}; void 0\n` : `${line}\n`,
+    shown === undefined ? `${line}; void 0;\n` : `${line};\n`,
   )
   const { stdout, stderr } = await shoal(['repl'], { cwd, env, input: input.join('') })
   const shown = SESSION_STEPS.map(([, each]) => each)

@@ -47,7 +47,7 @@ async function snippetsOf(code: string): Promise<string[]> {
   let source = ''
   for (let line = await lines.next(); line !== undefined; line = await lines.next()) {
     source += line
-    if (await lines.isContinued()) continue
+    if (await lines.isContinued(source)) continue
     try {
       prepare(source, 'example')
       snippets.push(source)

@@ -32,6 +32,18 @@ test.each([
   expect(String(error)).not.toMatch(/shoal|awaited/)
 })
 
+test.each(['export interface Shape {', '{ a: 1,\n  b: 2,', '{\n  a: 1,\n  b: ['])(
+  '%j is unfinished',
+  source => {
+    expect(() => prepare(`${source}\n`, 'REPL')).toThrow(IncompleteSnippet)
+  },
+)
+
+test('a `#!` line is skipped, and a comment may follow an object', async () => {
+  expect(await session('#!/usr/bin/env node\n1 + 1')).toBe(2)
+  expect(await session('{ a: 1, b: 2 } // Two keys.')).toEqual({ a: 1, b: 2 })
+})
+
 test('a `using` that ends a snippet lasts until the session ends', async () => {
   const open = 'await using open = await later({ isOpen: true, [Symbol.dispose]() { this.isOpen = false } });'
   expect(await session(open, 'open.isOpen')).toBe(true)

@@ -20,21 +20,23 @@ interface Keystroke {
   /** readline completes only at a key that ends its chunk of input. Otherwise a Tab is text. */
   endsChunk: boolean
   isPasted: boolean
+  /** The keys after it have arrived separately. */
+  isLast?: boolean
 }
 
 /**
  * Holds keys back while a line runs, as Node's own REPL does, and while a paste arrives. So pasted lines run one after
- * another, and the REPL can look ahead for the rest of a chain.
+ * another, and the REPL can look ahead for the rest of a statement.
  */
 export class KeyQueue {
-  /** True while readline takes an Enter after which the statement goes on. */
-  isContinued = false
   readonly #server: REPLServer
   readonly #isBusy: () => boolean
   #deliver: (text: string | undefined, key: Key | undefined) => void = () => {}
   #waiting: Keystroke[] = []
   #next = 0
   #isInPaste = false
+  /** True while readline takes an Enter that has arrived with further keys. */
+  #hasLinesAhead = false
   /** Set while more keys are expected. */
   #arriving: NodeJS.Timeout | undefined
 
@@ -59,15 +61,27 @@ export class KeyQueue {
     this.#deliver = () => {}
   }
 
+  /** Drops the keys that wait. @returns whether they had any text */
+  drop(): boolean {
+    const hasText = this.#waiting.slice(this.#next).some(({ text = '' }) => text.trim() !== '')
+    this.#keep([])
+    return hasText
+  }
+
+  /** Whether lines that have arrived with the source, which was just entered, continue its last statement. */
+  isContinued(source: string): boolean {
+    const isCommand = (name: string): boolean => Object.hasOwn(this.#server.commands, name)
+    return this.#hasLinesAhead && isContinuedBy(source, this.#linesAhead(), isCommand) === true
+  }
+
   /** Passes on the keys that have waited, until one of them starts an evaluation. */
   resume(): void {
     while (this.#next < this.#waiting.length && this.#arriving === undefined && !this.#isBusy()) {
-      const { text, key, endsChunk } = this.#waiting[this.#next++]!
-      const isCommand = (name: string): boolean => Object.hasOwn(this.#server.commands, name)
-      this.isContinued = isEnter(key) && isContinuedBy(this.#linesAhead(), isCommand) === true
+      const { text, key, endsChunk, isLast } = this.#waiting[this.#next++]!
+      this.#hasLinesAhead = isEnter(key) && isLast !== true
       Reflect.set(this.#server, 'isCompletionEnabled', endsChunk)
       this.#deliver(text, key)
-      this.isContinued = false
+      this.#hasLinesAhead = false
     }
     if (this.#next === this.#waiting.length) this.#keep([])
   }
@@ -115,6 +129,8 @@ export class KeyQueue {
     clearTimeout(this.#arriving)
     this.#arriving = undefined
     this.#isInPaste = false
+    const last = this.#waiting.at(-1)
+    if (last !== undefined) last.isLast = true
     this.resume()
   }
 
@@ -133,9 +149,10 @@ export class KeyQueue {
   *#linesAhead(): Generator<string> {
     let line = ''
     for (let at = this.#next; at < this.#waiting.length; at++) {
-      const { text = '', key } = this.#waiting[at]!
+      const { text = '', key, isLast } = this.#waiting[at]!
       if (isEnter(key)) yield line
       line = isEnter(key) ? '' : line + text
+      if (isLast === true) break
     }
     yield line
   }

@@ -33,10 +33,10 @@ export class PipedLines {
     return line.replace(/\r\n$/, '\n')
   }
 
-  /** Whether lines that have come with the last one continue it. */
-  async isContinued(): Promise<boolean> {
+  /** Whether lines that have come with the source continue its last statement. */
+  async isContinued(source: string): Promise<boolean> {
     for (;;) {
-      const isContinued = isContinuedBy(wholeLinesOf(this.#text), this.#isCommand)
+      const isContinued = isContinuedBy(source, wholeLinesOf(this.#text), this.#isCommand)
       if (isContinued !== undefined || this.#hasEnded) return isContinued === true
       if (!(await this.#readSoon())) return false
     }
