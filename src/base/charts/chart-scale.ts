@@ -17,7 +17,8 @@ export function scaleOf({ scale }: Axis, values: readonly Value[]): Scale {
   const numbers = values.map(Number)
   const low = numbers.reduce((a, b) => Math.min(a, b))
   const high = numbers.reduce((a, b) => Math.max(a, b))
-  return { linear: linearScale, log: logScale, time: timeScale }[scale](low, high)
+  if (scale === 'linear') return linearScale(low, high, numbers.every(Number.isInteger) ? 1 : 0)
+  return { log: logScale, time: timeScale }[scale](low, high)
 }
 
 function labelScale(labels: readonly Value[]): Scale {
@@ -29,8 +30,9 @@ function labelScale(labels: readonly Value[]): Scale {
   }
 }
 
-function linearScale(low: number, high: number): Scale {
-  const { at, marks } = stepped(low, high, roundStep((high - low) / TICKS || Math.abs(low) / 1_000))
+function linearScale(low: number, high: number, stepMin: number): Scale {
+  const step = roundStep((high - low) / TICKS || Math.abs(low) / 1_000)
+  const { at, marks } = stepped(low, high, Math.max(step, stepMin))
   return { at, ticks: marks.map(numberTick) }
 }
 

@@ -45,3 +45,8 @@ export function hasSlantedLabels({ x, points, width }: Chart): boolean {
 }
 
 export const CHAR_PIXELS = 6.5
+
+/** Quotes a text that would share its bar or colour with a missing value, or with a text that was quoted for that reason. */
+export function textLabel(text: string, missing: string): string {
+  return text.replaceAll("'", '') === missing ? `'${text}'` : text
+}

@@ -130,6 +130,16 @@ test('a chart takes its axes, colours and mark from the types of the columns', (
   })
 })
 
+test('a chart keeps NULL apart from texts that look like it', () => {
+  const rows = [null, 'NULL', "'NULL'"].map(key => [1, 2, key])
+  const labels = ['NULL', "'NULL'", "''NULL''"]
+  expect(chartOf(['INTEGER', 'INTEGER', 'VARCHAR'], rows)).toMatchObject({ chart: { series: labels } })
+  const pairs = rows.map(row => row.slice(1))
+  expect(chartOf(['INTEGER', 'VARCHAR'], pairs)).toMatchObject({
+    chart: { mark: 'bar', points: labels.map(x => ({ x })) },
+  })
+})
+
 test('a result is not drawn if the chart would hide or confuse values', () => {
   expect(chartOf(['VARCHAR', 'VARCHAR'], [])).toBeUndefined()
   expect(chartOf(['INTEGER', 'INTEGER', 'INTEGER', 'INTEGER'], [])).toBeUndefined()

@@ -6,7 +6,7 @@ import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { chartSvg } from '../../../base/charts/chart-svg.ts'
 import { chartVegaLite } from './chart-vega-lite.ts'
-import { MARKS, type Axis, type Chart, type Mark, type Point } from '../../../base/charts/chart.ts'
+import { MARKS, textLabel, type Axis, type Chart, type Mark, type Point } from '../../../base/charts/chart.ts'
 import { element } from './markup.ts'
 import { textOf } from './rows-table.ts'
 import { shortened, SHOW, type Showable } from './showable.ts'
@@ -102,7 +102,7 @@ function chartOf(rows: readonly object[], options: PlotOptions): Chart {
           `column ${y} has ${shortened(inspect(value), 40)} in row ${i + 1}: convert it with Number()`,
         )
       const series = [
-        ...(colors === undefined ? [] : [textOf(colors[i])]),
+        ...(colors === undefined ? [] : [seriesOf(colors[i])]),
         ...(ys.length > 1 ? [y] : []),
       ].join(', ')
       return [{ x: xScale === 'labels' ? textOf(xs[i]) : positionOf(xs[i]), y: Number(value), series }]
@@ -135,6 +135,10 @@ function kindOf(values: readonly unknown[]): Axis['scale'] {
   const present = values.filter(value => !isMissing(value))
   if (present.every(isNumber)) return 'linear'
   return present.every(value => value instanceof Date || isTemporalTime(value)) ? 'time' : 'labels'
+}
+
+function seriesOf(value: unknown): string {
+  return typeof value === 'string' ? textLabel(value, 'null') : textOf(value)
 }
 
 function positionOf(value: unknown): number {

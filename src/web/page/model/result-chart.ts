@@ -1,4 +1,4 @@
-import type { Axis, Chart, Mark, Point } from '../../../base/charts/chart.ts'
+import { textLabel, type Axis, type Chart, type Mark, type Point } from '../../../base/charts/chart.ts'
 import { isNumeric, type DataType } from '../../../rows/types/data-type.ts'
 import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import { whole } from './format.ts'
@@ -46,7 +46,7 @@ export function resultChart(
   const scale = chosen === 'bar' ? 'labels' : scaleFor(parseSqlType(columns[x]!.type))
   const points = lines.map(cellsOf).flatMap(row =>
     ys.flatMap((y): Point[] => {
-      const series = color === undefined ? (ys.length > 1 ? nameAt(y) : '') : (row[color] ?? 'NULL')
+      const series = color === undefined ? (ys.length > 1 ? nameAt(y) : '') : labelOf(row[color] ?? null)
       const point = { x: positionOf(row[x] ?? null, scale), y: Number(row[y] ?? NaN), series }
       return Number.isFinite(point.y) && (scale === 'labels' || Number.isFinite(point.x)) ? [point] : []
     }),
@@ -81,9 +81,13 @@ function scaleFor(type: DataType): Axis['scale'] {
   return type.kind === 'date' || type.kind === 'timestamp' || type.kind === 'timestamptz' ? 'time' : 'labels'
 }
 
+function labelOf(cell: Cell): string {
+  return cell === null ? 'NULL' : textLabel(cell, 'NULL')
+}
+
 /** A time without an offset is drawn as it is written, whatever the browser's time zone. */
 function positionOf(cell: Cell, scale: Axis['scale']): Point['x'] {
-  if (scale === 'labels') return cell ?? 'NULL'
+  if (scale === 'labels') return labelOf(cell)
   if (scale !== 'time') return Number(cell ?? NaN)
   const [, day, time = '00:00', hours = '+00', minutes = ':00'] = TIME.exec(cell ?? '') ?? []
   return day === undefined ? NaN : Date.parse(`${day}T${time}${hours}${minutes}`)

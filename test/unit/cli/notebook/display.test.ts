@@ -34,6 +34,16 @@ describe('tables', () => {
   )
 })
 
+test('null and the text "null" get a colour each', () => {
+  const rows = [null, 'null'].map(key => ({ x: 1, y: 2, key }))
+  expect(svg(rows, { color: 'key' }).match(/>[^<>]*null[^<>]*<\/text>/g)).toHaveLength(2)
+})
+
+test('an axis of whole numbers has no ticks between them', () => {
+  const page = svg([2021, 2022, 2023].map(year => ({ year, n: 100 * year })))
+  expect(page.match(/(?<=>)202\d[.\d]*(?=<\/text>)/g)).toEqual(['2021', '2022', '2023'])
+})
+
 test('user text is escaped in tables, charts and templates', () => {
   const text = '<q a="&">'
   const rows = [{ [text]: text, y: 1 }]
