@@ -18,6 +18,7 @@ import { helpOn } from './assist/help.ts'
 import { printerOf } from './described.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
 import { escapeOf } from './input/continuation.ts'
+import { explainDots } from './input/explain-dots.ts'
 import { setUpHistory } from './input/history.ts'
 import { KeyQueue } from './input/key-queue.ts'
 import { PipedLines } from './input/piped-lines.ts'
@@ -385,20 +386,4 @@ async function pipedOutput(name: string, argument: string, mesh: Mesh, signal: A
   if (name === 'help') return argument === '' ? `the commands are ${names}` : helpOn(argument)
   const reason = `piped input has no command .${name}, only ${names}; to continue a chain, send its lines together, or end the line before with the dot`
   throw new ShoalError('SYNTAX_ERROR', { file: 'input', reason }, reason)
-}
-
-/** Explains a line of a chain that is typed by hand, after the line before has run. */
-function explainDots(server: REPLServer, dropRest: () => void): void {
-  const action = (): void => {
-    note(
-      'the line before has run already: end it with the dot, paste the lines together, or type .editor first',
-    )
-    dropRest()
-    server.displayPrompt()
-  }
-  const commands = new Proxy(server.commands, {
-    get: (known, name) =>
-      Reflect.get(known, name) ?? (/^[\w.]+[(<]/.test(String(name)) ? { action } : undefined),
-  })
-  Reflect.set(server, 'commands', commands)
 }
