@@ -88,27 +88,25 @@ function moment(formula: (of: Call) => Sql): Method {
 }
 
 /** A moment that is divided by the deviation, so that equal values have none. Their variance may not round to zero. */
-function standardized(formula: (of: Call) => Sql): Method {
+function standardized(formula: (of: Call, count: Sql) => Sql): Method {
   return aggregate((value, context) => {
     const least = sql`CAST(${overRows(sql`min(${value})`, context)} AS DOUBLE)`
     const greatest = sql`CAST(${overRows(sql`max(${value})`, context)} AS DOUBLE)`
-    const result = formula(overFinite(value, context))
-    const isFinite = sql`isfinite(${least}) AND isfinite(${greatest})`
+    const result = formula(overFinite(value, context), overRows(sql`count(${value})`, context))
     const spread = sql`(${greatest} - ${least})`
     const reason =
       'is too small or large a range of values for skewness() and kurtosis(): multiply them by a constant first'
     const checked = sql`WHEN ${spread} ${SPREADS} THEN ${result} WHEN ${spread} > 0 THEN ${failure(spread, reason)}`
     return {
-      sql: sql`(CASE WHEN NOT (${isFinite}) THEN CAST('NaN' AS DOUBLE) ${checked} END)`,
+      sql: sql`(CASE WHEN NOT isfinite(${spread}) THEN CAST('NaN' AS DOUBLE) ${checked} END)`,
       shape: 'double',
     }
   })
 }
 
 /** DuckDB's is that of a sample, which needs three values. Two are always symmetric. */
-function populationSkewness(of: Call): Sql {
-  const n = sql`CAST(${of('count')} AS DOUBLE)`
-  return sql`if(${n} = 2, 0, ${of('skewness')} * (${n} - 2) / sqrt(${n} * (${n} - 1)))`
+function populationSkewness(of: Call, n: Sql): Sql {
+  return sql`if(${n} = 2, 0, ${of('skewness')} * (${n} - 2) / sqrt(${n}) / sqrt(${n} - 1))`
 }
 
 function ofPairs(formula: (of: Call) => Sql): Method {
