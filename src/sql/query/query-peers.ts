@@ -1,7 +1,7 @@
-import type { Functions } from '../parser/functions.ts'
+import { resultsOf, type Functions } from '../parser/functions.ts'
 import { mayGenerate } from '../parser/generators.ts'
 import { calledName } from '../parser/nodes.ts'
-import { expressionsIn, fromsIn, queriesIn, tablesIn, type Query } from '../parser/tree.ts'
+import { expressionsIn, fromsIn, queriesIn, tablesIn, type Expression, type Query } from '../parser/tree.ts'
 import { partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
 import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { peersOfShortQuery } from '../planner/steps/fewer-peers.ts'
@@ -36,11 +36,25 @@ function isReduced(query: Query, functions: Functions): boolean {
   return functions.isGrouped(query) || (from.type === 'SUBQUERY' && isReduced(from.subquery.node, functions))
 }
 
+/**
+ * If a query aggregates all its rows into one, the expressions up to that aggregation. More peers would not speed up the
+ * others, which run in one task.
+ */
+function belowTotals(query: Query, functions: Functions): Expression[] | undefined {
+  if (query.type !== 'SELECT_NODE' || query.cte_map.map.length > 0) return undefined
+  const { from_table: from, where_clause: where } = query
+  if (queriesIn([resultsOf(query), where]).length > 0) return undefined
+  const hasKeys = query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING'
+  const aggregates = functions.aggregatesIn(resultsOf(query))
+  const below = from.type === 'SUBQUERY' ? belowTotals(from.subquery.node, functions) : undefined
+  return below ?? (hasKeys || aggregates.length === 0 ? undefined : expressionsIn([aggregates, where, from]))
+}
+
 /** Whether the query's time grows with the rows and bytes that it reads, and with nothing else. */
 async function followsItsScans(query: Query, planning: PlannerContext): Promise<boolean> {
   const { binder, functions } = planning
   const expressions = expressionsIn(query)
-  const isCostly = expressions.some(
+  const isCostly = (belowTotals(query, functions) ?? expressions).some(
     each => each.class === 'LAMBDA' || functions.isUnnesting(each) || COSTLY_FUNCTION.test(calledName(each)),
   )
   if (isCostly || binder.callsUdf(query) || mayGenerate(query)) return false

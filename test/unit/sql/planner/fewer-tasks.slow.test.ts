@@ -136,7 +136,14 @@ describe('a short query on eight peers', () => {
     expect(await isNarrow('select max(a.id) from t a where a.n > (select avg(b.wide) from t b)')).toBe(true)
   })
 
+  test('may apply costly functions to its one row of totals', async () => {
+    const totals = `select [regexp_replace(max(id)::varchar, '1', ''), sum(wide)::varchar] as texts from t`
+    expect(await isNarrow(`select unnest(texts) from (${totals})`)).toBe(true)
+  })
+
   test.for([
+    `select regexp_replace(max(wide)::varchar, '1', '') from t group by id`,
+    `select max(n) from (select unnest([id, wide]) as n from t)`,
     'select count(*) from t a, t b where a.id < b.wide',
     'select count(*) from t a where exists (from t b where a.id < b.wide)',
     `select max(id), count(*) filter (regexp_matches(wide::varchar, '1.*2')) from t`,
