@@ -243,8 +243,6 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   /**
    * Prints the first `n` rows as a table, with `console.log`. Numbers and times are never cut. An action like
    * {@link Table.take}; the plan decides whether it shuffles.
-   * @example
-   * await mesh.sql('select 42 as answer').show()
    */
   async show(n = 20, { truncate = true, ...options }: ShowOptions = {}): Promise<void> {
     const charsMax = truncate === true ? 20 : truncate === false ? Infinity : truncate
