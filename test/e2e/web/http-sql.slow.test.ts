@@ -85,15 +85,6 @@ test('a peer caches results, unless it is started with --no-result-cache', async
   expect(await hitsOfRepeat()).toBe('0')
 })
 
-test('the query process ends when its peer is killed', async () => {
-  await post('select 1')
-  const [[name, pid]] = [...mesh.pids()] as [[string, number]]
-  const children = childrenOf(pid, 'query-main')
-  expect(children).toHaveLength(1)
-  mesh.kill(name)
-  await waitFor('the end of the query process', () => !isAlive(children[0]!, 'query-main'))
-})
-
 test.each([
   ['when it is planned', 'select cont(*) from T'],
   ['when its rows are computed', "select ('x' || n)::int from T"],
@@ -105,4 +96,13 @@ test.each([
     error: { message: expect.stringMatching(effects) },
   })
   expect(await mesh.run('sql', script)).toMatchObject({ code: 1, stderr: expect.stringMatching(effects) })
+})
+
+test('the query process ends when its peer is killed', async () => {
+  await post('select 1')
+  const [[name, pid]] = [...mesh.pids()] as [[string, number]]
+  const children = childrenOf(pid, 'query-main')
+  expect(children).toHaveLength(1)
+  mesh.kill(name)
+  await waitFor('the end of the query process', () => !isAlive(children[0]!, 'query-main'))
 })
