@@ -52,7 +52,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/cli/commands': [{ fs: '*' }],
   'src/cli/files': [{ sync: 'sync' }],
-  'src/cli/repl': [{ assist: 'completion help', input: 'key-queue piped-lines' }],
+  'src/cli/repl': [{ assist: 'completion help', input: '*' }],
   'src/cli/notebook': [
     { help: 'code-assist' },
     { cell: 'cell cell-runner cell-source dot-commands traceback' },
