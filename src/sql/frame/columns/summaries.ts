@@ -65,7 +65,8 @@ function statisticsOf(name: string, shape: Shape, statistics: readonly Statistic
   const aggregates: Record<Named, Expr<unknown>> = {
     count: column.count(),
     mean: number.avg(),
-    stddev: number.stddev(),
+    // Integers and decimals need no check for NaN, which their conversion to DOUBLE would add.
+    stddev: (isNumber(shape) ? new Expr<number>(columnNode(name)) : number).stddev(),
     min: column.min(),
     max: column.max(),
     count_distinct: column.countDistinct(),

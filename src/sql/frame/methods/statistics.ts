@@ -82,7 +82,10 @@ function moment(formula: (of: Call) => Sql): Method {
   return aggregate((value, context) => {
     const result = formula(overFinite(value, context))
     if (isAlwaysFinite(value)) return { sql: result, shape: 'double' }
-    const zeroOrNan = overRows(sql`max(abs(${value} * 0))`, context)
+    // NaN and infinities sort to the ends, and these two aggregates are shared with other statistics of the value.
+    const least = overRows(sql`min(${value})`, context)
+    const greatest = overRows(sql`max(${value})`, context)
+    const zeroOrNan = sql`abs(${least} * 0 + ${greatest} * 0)`
     return { sql: sql`(${result} + ${zeroOrNan})`, shape: 'double' }
   })
 }
