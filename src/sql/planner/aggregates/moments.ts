@@ -3,6 +3,11 @@ import { fold } from './folds.ts'
 /**
  * Variances, higher moments, covariances and regressions. Each task computes the count, means and central co-moments.
  * These are merged pairwise (Chan, Golub and LeVeque), because raw sums of products suffer catastrophic cancellation.
+ *
+ *   SELECT var_pop(x) FROM t
+ *
+ *   tasks: SELECT {n: count(x), x: favg(x), xx: var_pop(x) * count(x)} AS state FROM t
+ *   merge: SELECT m.xx / m.n, where m is the fold of all states
  */
 
 type Axis = 'x' | 'y'
@@ -15,8 +20,8 @@ interface Split {
 }
 
 /** The mean of equal values must be that value, or a constant would get a variance from rounding. */
-function mean(it: string): string {
-  return `CASE WHEN min(${it}) = max(${it}) THEN min(${it}) ELSE favg(${it}) END`
+function mean(value: string): string {
+  return `CASE WHEN min(${value}) = max(${value}) THEN min(${value}) ELSE favg(${value}) END`
 }
 
 /** @param result An expression over `m.n` and the products, such as `m.xy`. It is not evaluated without rows. */
@@ -42,7 +47,7 @@ function split(values: Partial<Record<Axis, string>>, products: readonly Product
   ]
   return {
     state: `CASE WHEN ${n} > 0 THEN {${state.join(', ')}} END`,
-    merge: own => `list_transform([${fold(own, `{${sum.join(', ')}}`)}], lambda m: ${result})[1]`,
+    merge: states => `list_transform([${fold(states, `{${sum.join(', ')}}`)}], lambda m: ${result})[1]`,
   }
 }
 
