@@ -29,13 +29,19 @@ export const TEXT_METHODS = {
   sha256: returning('text', value => sql`sha256(${value})`),
   startsWith: condition((text, prefix) => sql`prefix(${text}, ${prefix})`),
   endsWith: condition((text, suffix) => sql`suffix(${text}, ${suffix})`),
-  contains: condition((whole, part) => sql`contains(${whole}, ${part})`),
+  contains: condition(contains),
   like,
   matches,
   extract,
   replace,
   split,
 } satisfies Methods
+
+/** Whether an empty list contains NULL is unknown in Spark, and false in DuckDB. */
+function contains(whole: Term, part: Term): Sql {
+  if (whole.shape === 'text') return sql`contains(${whole}, ${part})`
+  return reusing(part, item => sql`if(${item} IS NULL, NULL, contains(${whole}, ${item}))`)
+}
 
 /** DuckDB counts position 0 as a character, and reads backwards for a negative length. Spark does neither. */
 function substring(text: SqlPart, start: SqlPart, length: SqlPart): Sql {
@@ -99,7 +105,10 @@ function replace(name: string, self: unknown, search: unknown, replacement: unkn
   return replaceMatches(name, self, pattern.text, replacementText(pattern, replacement))
 }
 
-const splitAtText = returning({ item: 'text' }, (text, at) => sql`string_split(${text}, ${at})`)
+/** An empty text has one part, as in Spark. DuckDB finds none if the separator is empty too. */
+const splitAtText = returning({ item: 'text' }, (text, at) =>
+  reusing(text, whole => sql`if(${whole} = '', [''], string_split(${whole}, ${at}))`),
+)
 const splitAtMatches = returning({ item: 'text' }, (text, at) => sql`string_split_regex(${text}, ${at})`)
 
 function split(name: string, self: unknown, separator: unknown): CallNode {

@@ -116,6 +116,7 @@ describe('functions of one row', () => {
       replace: [e.s.replace(' ', '$1'), '$1Añb_c$1'],
       replaceGroups: [e.s.replace(/([bc])/, '$1$$\\'), ' Añb$\\_c$\\ '],
       split: [e.s.split('.'), [' Añb_c ']],
+      splitEmpty: [e.s.substring(1, 0).split(''), ['']],
       splitPattern: [e.s.trim().split(/[ñ_]/), ['A', 'b', 'c']],
       concat: [f.concat('#', e.i, e.yes), '#7true'],
     })))
@@ -159,6 +160,7 @@ describe('functions of one row', () => {
       mapValue: [e.map.at(1), 2n],
       size: [e.list.length(), 2],
       has: [e.list.contains(20), true],
+      emptyHasNull: [e.list.filter(x => x.lt(0)).contains(e.list.at(2))],
       field: [e.pair.field("it's"), 'a'],
       struct: [f.struct({ 'a"b': e.i.add(1), c: 1n }), { 'a"b': 8, c: 1n }, { 'a"b': null, c: 1n }],
       array: [f.array(e.i, 1n), [7, 1], [null, 1]],
