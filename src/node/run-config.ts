@@ -44,7 +44,7 @@ export const RUN_LIMITS = {
   restartsMax: 10,
   /** An attempt of an unscheduled run that lasts this long resets the count of interruptions. */
   steadyMs: 600_000,
-  /** The latest attempts that a run keeps, with their output. A run of 0.4.0 could have this many. */
+  /** The latest attempts that a run keeps, with their output. Stored runs may have this many. */
   attemptsMax: 21,
   /** The largest `--retries`. */
   retriesMax: 10,
