@@ -8,6 +8,9 @@ import { GIT_IGNORE_FILE } from './git-ignore.ts'
 /** The folders of a data directory in which a starting peer deletes files. */
 export const CLEARED_FOLDERS = ['bad', 'events', 'output', 'packages', 'tmp', 'trash']
 
+/** The empty file that a running peer has locked. It stays afterwards, because its removal would race with the next peer. */
+export const LOCK_FILE = 'peer.lock'
+
 const REPLACED_FILES = ['identity.key', 'mesh.json', 'mesh.key', 'rotation.key']
 
 /** All that a peer creates in its data directory, as patterns. Files are replaced through hidden drafts. */
@@ -17,6 +20,7 @@ export const PEER_ENTRIES = [
   'addresses.json.new',
   'http-port',
   'postgres-port',
+  LOCK_FILE,
   'lock.[0-9]*',
   'blocks',
   'meta',

@@ -1,84 +1,111 @@
-import { open, readdir, realpath, stat, unlink } from 'node:fs/promises'
+import { readdir, realpath, stat, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { DatabaseSync } from 'node:sqlite'
 import { setTimeout as wait } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
+import { isErrno } from '../../net/security/secret-file.ts'
+import { LOCK_FILE } from './peer-entries.ts'
 import { hasProc, startTimeOf, UNKNOWN_START, type ProcessRun } from './process-identity.ts'
 
 /** `lock.<pid>.<start time>`: the name alone identifies the owner. */
-const LOCK_NAME = /^lock\.(\d+)\.(\w+)$/
-/** Two processes that start at the same time both back off, and retry after a random delay. */
-const ATTEMPTS_MAX = 5
-const RETRY_MS_MAX = 60
+const OWNER_NAME = /^lock\.(\d+)\.(\w+)$/
+/** Two processes that start together may both fail at first, and a killed one keeps its lock until its memory is freed. */
+const ATTEMPTS_MAX = 20
+const RETRY_MS_MAX = 200
+const SQLITE_BUSY = 5
 
-/** The directories that this process has locked. Lock files cannot detect a second holder in the same process. */
-const held = new Set<string>()
+/** The directories that this process has locked or is locking. A lock that nothing refers to would be collected, and so released. */
+const held = new Map<string, DisposableStack>()
 
 /**
- * The exclusive lock of a `DataDirectory`, which ends with its process, even after a crash. A contender creates a file
- * named after its pid and start time, then scans for others. It removes those of dead processes (their names are never
- * reused), and yields to a live one. Creation precedes the scan, so two contenders can never both succeed.
- * Limitation: it does not exclude processes in different pid namespaces, such as containers that share a volume.
+ * The exclusive lock of a `DataDirectory`, which ends with its process, even after a crash. It is the kernel's lock on a file,
+ * so it also keeps out containers that share the volume. A second, empty file names the owner, for commands that signal it.
  */
 export class ProcessLock implements AsyncDisposable {
-  readonly #directory: string
-  readonly #path: string
+  readonly #ownerPath: string
+  readonly #resources: DisposableStack
 
-  private constructor(directory: string, path: string) {
-    this.#directory = directory
-    this.#path = path
+  private constructor(ownerPath: string, resources: DisposableStack) {
+    this.#ownerPath = ownerPath
+    this.#resources = resources
   }
 
   /** @throws DATA_DIR_LOCKED with the holder's pid; file system errors unchanged */
   static async acquire(directory: string): Promise<ProcessLock> {
     const real = await realpath(directory)
     if (held.has(real)) throw locked(directory, process.pid)
-    held.add(real)
+    const resources = new DisposableStack()
+    held.set(real, resources)
+    resources.defer(() => held.delete(real))
     try {
-      const name = `lock.${process.pid}.${startTimeOf(process.pid) ?? UNKNOWN_START}`
-      const path = join(real, name)
-      for (let attempt = 1; ; attempt++) {
-        // 'w', not 'wx': an existing file is left over from a crashed process with the same pid.
-        await (await open(path, 'w', 0o600)).close()
-        const other = await otherHolder(real, name)
-        if (other === undefined) return new ProcessLock(real, path)
-        await unlink(path)
-        if (attempt === ATTEMPTS_MAX) throw locked(directory, other)
-        await wait(Math.random() * RETRY_MS_MAX)
-      }
+      resources.use(await waitForLock(real, directory))
+      for (const name of await ownerNames(real)) await unlink(join(real, name)).catch(() => undefined)
+      const ownerPath = join(real, `lock.${process.pid}.${startTimeOf(process.pid) ?? UNKNOWN_START}`)
+      await writeFile(ownerPath, '', { mode: 0o600 })
+      return new ProcessLock(ownerPath, resources)
     } catch (error) {
-      held.delete(real)
+      resources.dispose()
       throw error
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!held.delete(this.#directory)) return
-    await unlink(this.#path).catch(() => undefined)
+    if (this.#resources.disposed) return
+    await unlink(this.#ownerPath).catch(() => undefined)
+    this.#resources.dispose()
   }
 }
 
-/** The live process that holds the directory's lock, if any. */
+/** The live process that holds the directory's lock, unless it is in another container. */
 export async function lockHolder(directory: string): Promise<ProcessRun | undefined> {
-  for (const name of await readdir(directory).catch(() => [])) {
+  for (const name of await ownerNames(directory)) {
     const holder = await liveHolder(directory, name)
     if (holder !== undefined) return holder
   }
   return undefined
 }
 
-/** Returns the pid of another live lock holder, and removes stale lock files. */
-async function otherHolder(directory: string, own: string): Promise<number | undefined> {
-  for (const name of await readdir(directory)) {
-    if (name === own || !LOCK_NAME.test(name)) continue
-    const holder = await liveHolder(directory, name)
-    if (holder !== undefined) return holder.pid
-    await unlink(join(directory, name)).catch(() => undefined)
+/** @param shown The directory as the user has named it. */
+async function waitForLock(directory: string, shown: string): Promise<DatabaseSync> {
+  for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+    // Peers before 0.9.0 take no lock of the kernel, and are known only by the file that names them.
+    const holder = await lockHolder(directory)
+    if (holder !== undefined) throw locked(shown, holder.pid)
+    const lock = await tryLock(join(directory, LOCK_FILE))
+    if (lock !== undefined) return lock
+    await wait(Math.random() * RETRY_MS_MAX)
   }
-  return undefined
+  const [name = ''] = await ownerNames(directory)
+  throw locked(shown, Number(OWNER_NAME.exec(name)?.[1] ?? 0), ' of another container or machine')
+}
+
+/**
+ * Node has no call for file locks, but SQLite holds one during a transaction. This one writes nothing, so it works on a full disk.
+ * @returns undefined if another process has the lock
+ */
+async function tryLock(path: string): Promise<DatabaseSync | undefined> {
+  // A static import would fail in other runtimes before they learn that Shoal needs Node.
+  const { DatabaseSync } = await import('node:sqlite')
+  await writeFile(path, '', { flag: 'wx', mode: 0o600 }).catch((error: unknown) => {
+    if (!isErrno(error, 'EEXIST')) throw error
+  })
+  const database = new DatabaseSync(path)
+  try {
+    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
+    return database
+  } catch (error) {
+    database.close()
+    if (error instanceof Error && 'errcode' in error && error.errcode === SQLITE_BUSY) return undefined
+    throw error
+  }
+}
+
+async function ownerNames(directory: string): Promise<string[]> {
+  return (await readdir(directory).catch(() => [])).filter(name => OWNER_NAME.test(name))
 }
 
 async function liveHolder(directory: string, name: string): Promise<ProcessRun | undefined> {
-  const [, pid, recorded] = LOCK_NAME.exec(name) ?? []
+  const [, pid, recorded] = OWNER_NAME.exec(name) ?? []
   const startTime = pid === undefined ? undefined : startTimeOf(Number(pid))
   if (startTime === undefined) return undefined
   const holder = { pid: Number(pid), startTime }
@@ -89,10 +116,10 @@ async function liveHolder(directory: string, name: string): Promise<ProcessRun |
   return file !== undefined && !hasProc && Number(startTime) * 1_000 <= file.mtimeMs ? holder : undefined
 }
 
-function locked(directory: string, pid: number): ShoalError {
+function locked(directory: string, pid: number, place = ''): ShoalError {
   return new ShoalError(
     'DATA_DIR_LOCKED',
     { directory, pid },
-    `data directory ${directory} is in use by process ${pid}: stop that peer or choose another directory`,
+    `data directory ${directory} is in use by process ${pid}${place}: stop that peer or choose another directory`,
   )
 }

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -25,16 +25,22 @@ afterEach(async () => {
 
 const source = pathToFileURL(join(import.meta.dirname, '../../../../src/node/disk/data-directory.ts')).href
 
-/** Spawns a process that opens the directory, prints the outcome, and holds the lock until killed. */
-async function otherProcess() {
+/** The options of `unshare` for a pid namespace of its own, as a container has. */
+const CONTAINER = ['--map-root-user', '--pid', '--mount-proc', '--kill-child']
+const hasContainers = spawnSync('unshare', [...CONTAINER, 'true']).status === 0
+
+/**
+ * Spawns a process that opens the directory, prints the outcome, and holds the lock until killed.
+ * @param wrapper A command that starts Node.
+ */
+async function otherProcess(...wrapper: string[]) {
   const script = `
     const { DataDirectory } = await import(${JSON.stringify(source)})
     try { await DataDirectory.open(${JSON.stringify(path)}); console.log('held') }
     catch (error) { console.log(error.code); process.exit() }
     setInterval(() => {}, 1000)`
-  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  const [program, ...args] = [...wrapper, process.execPath, '--input-type=module', '-e', script]
+  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   const [said] = (await once(child.stdout, 'data')) as [Buffer]
   return {
@@ -101,6 +107,20 @@ describe('data directory', () => {
     }
     await using _mine = await DataDirectory.open(path)
     expect((await readdir(path)).filter(name => name.startsWith(`lock.${holder.pid}.`))).toEqual([])
+  })
+
+  test.runIf(hasContainers)('is locked by a process of another container until that is killed', async () => {
+    const holder = await otherProcess('unshare', ...CONTAINER)
+    try {
+      expect(holder.said).toBe('held')
+      const rival = await otherProcess('unshare', ...CONTAINER)
+      await rival.kill()
+      expect(rival.said).toBe('DATA_DIR_LOCKED')
+      await expect(DataDirectory.open(path)).rejects.toThrow('in use by process 1 of another container')
+    } finally {
+      await holder.kill()
+    }
+    await using _mine = await DataDirectory.open(path)
   })
 
   test('is acquired by exactly one of several processes that race for a stale lock', async () => {
