@@ -19,6 +19,8 @@ export const origin = source.extend({
   system: z.string().optional(),
   /** The tables that the source reads and whose policies apply. */
   secured: z.array(z.string()),
+  /** For each of these, a hash of what decides which rows the mirror gets. */
+  policies: z.record(z.string(), z.string()).optional(),
 })
 
 /** Where the rows of a mirror come from. */
@@ -27,8 +29,8 @@ export type Origin = z.infer<typeof origin>
 /** As release 0.8.0 recorded it. */
 export const formerOrigin = source.extend({ address: z.string() })
 
-/** That of a snapshot. Its first address is the one in the URL. */
-export type PresentOrigin = Origin & { isStandby: boolean }
+/** That of a snapshot. Its first address is the one in the URL, and `planned` names all that the source's plan reads. */
+export type PresentOrigin = Origin & { isStandby: boolean; planned: string[] }
 
 /** What the records of all releases have. */
 export type KnownOrigin = Omit<Origin, 'secured'>
@@ -37,7 +39,7 @@ export type KnownOrigin = Omit<Origin, 'secured'>
  * Planning has locked all that the source reads. Partitions below it do not count, because a query's conditions choose
  * among them. The parameter is the source's name, or NULL for a query.
  */
-const READ = `
+export const READ = `
   WITH locked(oid) AS (SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())
   SELECT c.oid, relkind, relrowsecurity, format('%I.%I', nspname, relname) AS name
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -51,12 +53,14 @@ const ORIGIN = `
   SELECT ${SERVER_RUN} AS run, current_database() AS database, pg_is_in_recovery() AS "isStandby",
     host(inet_server_addr()) AS ip, inet_server_port() AS port,
     ARRAY(SELECT name FROM read WHERE $1::regclass IS NULL OR oid = $1::regclass ORDER BY name COLLATE "C") AS tables,
+    ARRAY(SELECT name FROM read) AS planned,
     ARRAY(SELECT name FROM read WHERE row_security_active(oid) OR (relrowsecurity AND 'v' IN (SELECT relkind FROM read))
       ORDER BY name COLLATE "C") AS secured`
 const originRow = source.extend({
   isStandby: z.boolean(),
   ip: z.string().nullable(),
   port: z.int().nullable(),
+  planned: z.array(z.string()),
   secured: z.array(z.string()),
 })
 

@@ -23,6 +23,7 @@ import { CONNECTOR } from '../config.ts'
 import { Extract } from '../extract.ts'
 import { MirrorGuard } from './mirror-guard.ts'
 import { originOf } from './mirror-origin.ts'
+import { checkPolicies, withPolicies } from './mirror-policies.ts'
 import {
   lastChange,
   POSITION_KEY,
@@ -165,6 +166,7 @@ class Refresh implements Disposable {
       this.#fetchSince(last, snapshot, guard),
     )
     const { rows, rowCount, changes, columns, position, declared, origin } = read
+    if (this.#table !== undefined && !replace) checkPolicies(selection.target, this.#table, origin)
 
     const recorded = this.#table?.metadata.configuration ?? {}
     const properties = Object.entries({
@@ -194,13 +196,16 @@ class Refresh implements Disposable {
     snapshot: SourceSnapshot,
     guard: MirrorGuard,
   ): Promise<Fetched & Described> {
-    const origin = guard.admit(await originOf(snapshot))
+    const planned = await originOf(snapshot)
+    // Most refusals need no copy.
+    guard.admit(planned)
     const declared = await sourceDeclarations(snapshot, this.#copy.signal)
     const { position, keys } = await sourceState(snapshot)
     const condition = last && keys.length > 0 ? writtenBetween(last, position) : undefined
     const fetched =
       (condition === undefined ? undefined : await this.#fetchChanges(snapshot, keys, condition)) ??
       (await this.#fetch(snapshot, snapshot.columns))
+    const origin = guard.admit(await withPolicies(planned, snapshot))
     if (fetched.changes === undefined && fetched.rowCount === 0) guard.admitNoRows(origin)
     const present = { ...position, columns: columnsHash(declared) }
     return { ...fetched, columns: snapshot.columns, position: present, declared, origin }

@@ -63,24 +63,47 @@ describe.runIf(testsPostgres)('a refresh that would lose the rows of a mirror', 
       create table refunds (like orders including all); insert into refunds values (7)`)
   })
 
-  test.for<PostgresSource>(['orders', 'visible', { query: 'select id from orders' }])(
-    'row security that begins to apply to %o, or hides all rows, needs replace',
-    async source => {
-      await run('create view visible with (security_invoker) as table orders')
-      const { url } = await newRole('select on orders, visible')
-      const { refresh, refusal } = useMirror({ url, source })
-      await refresh()
-      await run('alter table orders enable row level security; create policy few on orders using (id = 1)')
-      expect(await refusal()).toContain('row security has begun to hide in public.orders')
-      expect(await refresh({ replace: true })).toEqual([1])
-      await run('alter policy few on orders using (id = 2)')
-      expect(await refresh()).toEqual([2])
+  test.for<PostgresSource>([
+    'orders',
+    'visible',
+    { query: 'select id from orders' },
+    { query: 'select * from all_orders()' },
+  ])('row security that begins to apply to %o, changes or hides all rows needs replace', async source => {
+    await run(`create view visible with (security_invoker) as table orders;
+        create function all_orders() returns setof orders language plpgsql as 'begin return query table orders; end'`)
+    const { url } = await newRole('select on orders, visible')
+    const { refresh, refusal } = useMirror({ url, source })
+    await refresh()
+    await run('alter table orders enable row level security; create policy few on orders using (id = 1)')
+    expect(await refusal()).toContain('row security has begun to hide in public.orders')
+    expect(await refresh({ replace: true })).toEqual([1])
+    await run('alter policy few on orders using (id = 2)')
+    expect(await refusal()).toContain('row security now hides in public.orders')
+    expect([await refresh({ replace: true }), await refresh()]).toEqual([[2], [2]])
 
-      await run('drop policy few on orders')
-      expect(await refusal()).toContain('would lose all its rows, which row security may hide')
-      expect([await refresh({ replace: true }), await refresh()]).toEqual([[], []])
-    },
-  )
+    await run('drop policy few on orders')
+    expect(await refusal()).toContain('would lose all its rows, which row security may hide')
+    expect([await refresh({ replace: true }), await refresh()]).toEqual([[], []])
+  })
+
+  test('another role or tenant needs replace, unlike policies for other roles and for writes', async () => {
+    const [own, other] = [await newRole('select on orders'), await newRole('select on orders')]
+    await run(`alter table orders enable row level security;
+      create policy tenant on orders using (id = current_setting('app.tenant')::int)`)
+    const asTenant = (url: string, id: number) => ({ url: `${url}?options=-c%20app.tenant%3D${id}` })
+    const { refresh, refusal } = useMirror(asTenant(own.url, 1))
+    await refresh()
+    for (const options of [asTenant(own.url, 2), asTenant(other.url, 1)])
+      expect(await refusal(options)).toContain('the role, a policy or a setting that it reads has changed')
+    const login = await newRole(own.name)
+    expect(await refresh({ url: `${asTenant(login.url, 1).url}%20-c%20role%3D${own.name}` })).toEqual([1])
+    await run(`create policy of_other on orders to ${other.name} using (true);
+      create policy of_writes on orders for delete using (false)`)
+    expect(await refresh()).toEqual([1])
+    await run(`grant ${other.name} to ${own.name}`)
+    await refusal()
+    expect(await refresh({ replace: true })).toEqual([1, 2])
+  })
 
   test('BYPASSRLS is a remedy, and a source that is really empty empties the mirror', async () => {
     const { name, url } = await newRole('select on orders')
@@ -104,6 +127,9 @@ describe.runIf(testsPostgres)('a refresh that would lose the rows of a mirror', 
     await run('alter table orders enable row level security; create policy few on orders using (id = 1)')
     expect(await bypassing.refresh()).toEqual([1, 2])
     expect(await obeying.refusal()).toMatch(/row security has begun.*the owner of a view/)
+    await obeying.refresh({ replace: true })
+    await run(`alter policy few on orders to ${owner.name} using (id = 2)`)
+    expect(await obeying.refusal()).toContain('a policy or a setting that it reads has changed')
     await run(`alter role ${owner.name} bypassrls`)
     expect(await obeying.refresh()).toEqual([1, 2])
   })

@@ -142,7 +142,7 @@ describe.runIf(testsPostgres)('mirrorPostgres', () => {
     await run('alter table orders enable row level security; create policy few on orders using (id < 5)')
     await refresh(mesh, { url, replace: true })
     await run('alter policy few on orders using (id > 16)')
-    expect(await refresh(mesh, { url })).toMatchObject({ ...whole, fetchedRows: 4 })
+    expect(await refresh(mesh, { url, replace: true })).toMatchObject({ ...whole, fetchedRows: 4 })
   })
 
   test('it follows rows between partitions by a key of two columns, and notices an attached partition', async () => {
