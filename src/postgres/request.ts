@@ -76,6 +76,8 @@ export interface QueryRequest {
   versions: TableVersions | undefined
   /** The log time as of which a REPEATABLE READ transaction reads the other tables. */
   snapshotMs?: number | undefined
+  /** The start of the transaction, for a query in PostgreSQL's dialect that reads the clock. */
+  startMs?: number | undefined
 }
 
 /** A stored table or view, as the catalog shows it. */

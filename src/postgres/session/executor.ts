@@ -1,3 +1,4 @@
+import { needsStartTime } from '../statements/transaction-clock.ts'
 import { failure, PostgresError, SQLSTATE } from '../errors.ts'
 import {
   formatAt,
@@ -63,6 +64,8 @@ export class Executor {
     this.check(statement)
     if (statement.kind === 'empty') return this.#parts.socket.send(reply.EMPTY_QUERY)
     const tag = await this.#run(statement, portal, rowsMax)
+    // It may have begun a transaction.
+    this.#parts.state.onStatement(Date.now())
     this.#parts.socket.send(tag === undefined ? reply.PORTAL_SUSPENDED : reply.commandComplete(tag))
   }
 
@@ -218,10 +221,18 @@ export class Executor {
     if (!('query' in statement)) throw failure('unknownCursor', 'this portal has no rows')
     const copy = statement.kind === 'copy' ? statement.options : undefined
     const versions = portal.versions ?? (await this.#onQuery())
-    const request = { query: statement.query, binding, copy, ...this.#context(prepared, versions, portal) }
+    const { query } = statement
+    const startMs = this.#startTimeFor(query)
+    const request = { query, binding, copy, startMs, ...this.#context(prepared, versions, portal) }
     portal.rows = await backends.start(request, this.#signal)
     remember(prepared, await portal.rows.head<QueryHead>(this.#signal), versions)
     return portal.rows
+  }
+
+  #startTimeFor({ dialect, sql }: QueryText): number | undefined {
+    const nowMs = Date.now()
+    const startMs = this.#parts.state.onStatement(nowMs)
+    return dialect === 'postgres' && needsStartTime(sql, startMs, nowMs) ? startMs : undefined
   }
 
   /** The first query of a REPEATABLE READ transaction takes its snapshot. */

@@ -29,6 +29,7 @@ export class SessionState {
   #isolation: string | undefined
   #hasQueried = false
   #versions: TransactionVersions | undefined
+  #startMs: number | undefined
 
   /** @throws PostgresError for an unsupported setting */
   constructor(given: Iterable<[name: string, value: string]>) {
@@ -57,6 +58,11 @@ export class SessionState {
     const known = settingName(name)
     if (known === ISOLATION) return this.#isolation ?? this.setting('default_transaction_isolation')
     return this.#settings.current[known]!
+  }
+
+  /** Notes the time of a statement. @returns that of the transaction's first one */
+  onStatement(nowMs: number): number {
+    return (this.#startMs ??= nowMs)
   }
 
   /** @returns the versions that the query must read, unless it reads the latest */
@@ -157,6 +163,7 @@ export class SessionState {
     this.#isolation = undefined
     this.#hasQueried = false
     this.#versions = undefined
+    this.#startMs = undefined
     if (isChained) this.#begin(isolation)
     return isCommitted ? 'COMMIT' : 'ROLLBACK'
   }

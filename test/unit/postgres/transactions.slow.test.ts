@@ -192,6 +192,21 @@ test('shoal_pg reads literals in the time zone of Parse, and values in that of B
   ])
 })
 
+test('in shoal_pg, the clock stands still during a transaction, except for statement_timestamp()', async () => {
+  const { values } = await connectTo(server.url(), 'shoal_pg')
+  const clocks = `select now(), current_timestamp(2), transaction_timestamp(), localtimestamp, localtime, current_date, 'now()'
+    from numbers where n = 0`
+  await values('begin')
+  const first = await values(clocks)
+  expect(await values(clocks)).toEqual(first)
+  expect(await values('select now(), statement_timestamp() > now()')).toEqual([first[0], 't'])
+  expect(first.slice(-2)).toEqual([first[0]!.slice(0, 10), 'now()'])
+  await values('commit and chain')
+  expect(await values('select now() > $1::timestamptz', [first[0]])).toEqual(['t'])
+  await values('commit')
+  expect(await values(clocks)).not.toEqual(await values(clocks))
+})
+
 describe.runIf(testsPostgres)('postgres_fdw', () => {
   const postgres = usePostgres()
 

@@ -39,7 +39,9 @@ const commuted: Print = ({ name, type, call }, a, b) => call(name, [b, a], type)
 
 export const TIMES: readonly Rule[] = [
   // The clock
-  rule('now current_timestamp transaction_timestamp statement_timestamp', '', () => 'now()'),
+  rule('now current_timestamp transaction_timestamp', '', () => 'now()'),
+  // Under this name, `atStartTime` leaves it alone.
+  rule('statement_timestamp', '', () => 'get_current_timestamp()'),
   rule('current_date', '', () => TODAY),
   rule('localtimestamp localtime', '', ({ type }) => cast(cast('now()', 'timestamp'), type)),
 
