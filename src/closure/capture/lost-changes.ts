@@ -3,6 +3,7 @@ import type { TracedClosure } from './capture.ts'
 import type { TracedVariable } from './link-closures.ts'
 import { sharedVariables } from './variable-identity.ts'
 import { referencesIn, type Node } from '../closure-graph.ts'
+import { PLAIN_VALUE } from '../shared-handle.ts'
 import { childrenOf } from '../syntax/simple-syntax.ts'
 import type { Change } from '../state/changes.ts'
 
@@ -90,6 +91,12 @@ function objectsRead(closure: TracedClosure, writers: ReadonlyMap<TracedVariable
   return [...trace.ids].flatMap(([value, id]) => (reached.has(id) ? [value] : []))
 }
 
+/** Each worker has a copy of its value, as of a captured variable. */
+function isPlainBroadcast(node: Node): boolean {
+  if (node.kind !== 'shared' || node.what !== 'broadcast') return false
+  return node.of.kind === 'primitive' && node.of.value === PLAIN_VALUE
+}
+
 /** Whether the variable holds copied data without methods or setters, of which no task reads a part. */
 function isUnreadData(
   site: TracedVariable,
@@ -100,7 +107,7 @@ function isUnreadData(
   const reached = new Set(holder?.kind === 'function' ? referencesIn(holder.captures[site.capture]) : [])
   for (const id of reached) {
     const node = nodes[id]!
-    if (!DATA.has(node.kind)) return false
+    if (!DATA.has(node.kind) && !isPlainBroadcast(node)) return false
     for (const each of referencesIn(node)) reached.add(each)
   }
   const isRead = trace.ids.entries().some(([value, id]) => reached.has(id) && read.has(value))

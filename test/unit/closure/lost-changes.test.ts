@@ -70,6 +70,22 @@ test.each([
   expect(await outcomeOf(`rdd.map(${fn}).collect()`)).toEqual({ result: [10, 20, 20], warnings: [] })
 })
 
+test.each([
+  ['[]', 'n => { last.value.push(n) }'],
+  ['new Map()', 'n => last.value.set(n, n)'],
+  ['{ sum: 0 }', 'n => { last.value.sum += n }'],
+])('a job that only changes the broadcast of %s is refused', async (value, fn) => {
+  await expect(outcomeOf(`(last = mesh.broadcast(${value}), rdd.forEach(${fn}))`)).rejects.toMatchObject({
+    code: 'CLOSURE_REFUSED',
+    message: expect.stringMatching('"last": tasks only change it.*accumulator'),
+  })
+})
+
+test('a task may sort a broadcast that a later function reads', async () => {
+  const program = 'rdd.map(() => { last.value.sort() }).map(() => last.value[0]).first()'
+  expect(await outcomeOf(`(last = mesh.broadcast([2, 1]), ${program})`)).toEqual({ result: 1, warnings: [] })
+})
+
 test('an accumulator inside captured data counts', async () => {
   const program =
     '(stats.sum = mesh.accumulator(0), rdd.forEach(n => stats.sum.add(n)).then(() => stats.sum.value))'
