@@ -42,6 +42,8 @@ export interface ResultModifiers {
 
 /** Below this size, sorting in one task is faster than an extra step, regardless of tuning. */
 const SORT_BYTES_MIN = 32 * 1024
+/** The greatest LIMIT that DuckDB takes. */
+const LIMIT_MAX = 2n ** 63n - 1n
 
 /** @throws NotDistributable */
 export async function resultModifiersOf(query: Query, binder: Binder): Promise<ResultModifiers> {
@@ -70,6 +72,8 @@ export async function resultModifiersOf(query: Query, binder: Binder): Promise<R
     } else if (modifier.type === 'LIMIT_MODIFIER') {
       modifiers.limit = await amountOf(modifier.limit, binder)
       modifiers.offset = (await amountOf(modifier.offset, binder)) ?? 0n
+      // Each task keeps LIMIT plus OFFSET rows. No table has so many that this sum overflows.
+      if ((modifiers.limit ?? 0n) + modifiers.offset > LIMIT_MAX) modifiers.limit = undefined
     } else throw new NotDistributable('its LIMIT is a percentage')
   }
   return modifiers
