@@ -7,7 +7,7 @@ import type { BaseTable } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
 import { sizeOf, titleOf, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
-import type { CoPartitionGroup } from './keys/hash-keys.ts'
+import type { CoPartitionGroup, HashKey } from './keys/hash-keys.ts'
 import { spreadsNullKeys, shuffleByKeys, writtenByKeys } from './keys/shuffle-by-keys.ts'
 import {
   Layouts,
@@ -111,13 +111,21 @@ export class Placer {
   }
 
   /** Hash-partitions one table by these expressions, and broadcasts the others. */
-  async byHash(occurrence: TableOccurrence, texts: readonly string[]): Promise<Placement> {
+  async byHash(
+    occurrence: TableOccurrence,
+    keys: readonly Pick<HashKey, 'text' | 'title'>[],
+  ): Promise<Placement> {
+    const texts = keys.map(({ text }) => text)
     const planning = this.#planning
     const { parts, buckets } = this.#sizesOf([{ occurrence }])
     const relation = await this.#scanPlanner.prescan(occurrence, hashCut(texts, buckets, planning, false))
     const view = { name: occurrence.name, columns: relation.columns }
     const keyed = byKey([{ view, relation }], parts, planning)
-    return await this.withBroadcasts({ ...keyed, key: texts.join(', '), isTogether: true })
+    return await this.withBroadcasts({
+      ...keyed,
+      key: keys.map(({ title }) => title).join(', '),
+      isTogether: true,
+    })
   }
 
   /**

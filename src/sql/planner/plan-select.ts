@@ -2,7 +2,7 @@ import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { hasLongRows } from './steps/relation.ts'
 import { allOf, reading, type Step } from './steps/step.ts'
 import { resultsOf, windowsOf } from '../parser/functions.ts'
-import { tablesIn, type Select, type WindowCall } from '../parser/tree.ts'
+import { tablesIn, type Select } from '../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../parser/not-distributable.ts'
 import { planAggregation } from './aggregates/aggregation.ts'
 import { planFilteredGroups } from './aggregates/filtered-groups.ts'
@@ -11,12 +11,13 @@ import { ScanPlanner, titleOf } from './scan-planner.ts'
 import { QueryAnalysis } from './query-analysis.ts'
 import { Grouping } from './aggregates/grouping.ts'
 import { formulaOf } from './aggregates/merge-formulas.ts'
+import { soleKeyOf } from './keys/hash-keys.ts'
 import { splitFrequentKeys } from './skew/frequent-keys.ts'
 import { Placer, type Placement } from './placement.ts'
 import type { PlannerContext } from './planner-context.ts'
 import { originOf } from './scope.ts'
 import { rangedWindows } from './windows/ranged-windows.ts'
-import { commonKeysOf } from './windows/window-keys.ts'
+import { commonKeysOf, isComputed, scannedBy } from './windows/window-keys.ts'
 
 /** A LIMIT up to this is first tried on the table's first split, before all tasks are launched. */
 const LIMIT_PROBE_ROWS_MAX = 100_000n
@@ -68,7 +69,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   }
   if (windows.length > 0) {
     const ranged = await rangedWindows({ body, columns, modifiers, analysis, scanPlanner, placer }, planning)
-    return ranged ?? (await singlePhase(await placeWindows(windows, analysis, placer, planning)))
+    return ranged ?? (await singlePhase(await placeWindows(query, analysis, placer, planning)))
   }
   const isScan =
     query.from_table.type === 'BASE_TABLE' && analysis.occurrences.length === 1 && query.where_clause === null
@@ -83,11 +84,12 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
 
 /** Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task. */
 async function placeWindows(
-  windows: readonly WindowCall[],
+  query: Select,
   analysis: QueryAnalysis,
   placer: Placer,
   { binder }: PlannerContext,
 ): Promise<Placement> {
+  const windows = windowsOf(query)
   const common = commonKeysOf(windows, analysis)
   if (common === undefined)
     throw new NotDistributable('its windows have no common PARTITION BY over one table')
@@ -98,8 +100,14 @@ async function placeWindows(
   const keyGroups = origins.map(origin => analysis.followersOf(origin))
   const ranged = await placer.byRange(keyGroups, { together: origins, keepsOrder })
   if (ranged !== undefined) return ranged
-  const texts = await Promise.all(keys.map(({ own }) => binder.printExpression(own)))
-  return await placer.byHash(driving, texts)
+  // The shuffle precedes joins and subqueries, so a computed key must not fail for the rows that they drop.
+  const hashesDroppedRows = scannedBy(query, analysis) === undefined
+  const hashKeys = keys.map(async ({ own }) => {
+    if (hashesDroppedRows && isComputed({ own })) return await soleKeyOf({ occurrence: driving, own }, binder)
+    const text = await binder.printExpression(own)
+    return { text, title: text }
+  })
+  return await placer.byHash(driving, await Promise.all(hashKeys))
 }
 
 /** Answers `FROM t LIMIT 10` in one task, from the beginning of the table. Undefined when that has too few rows. */

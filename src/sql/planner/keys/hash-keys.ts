@@ -169,6 +169,12 @@ async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Pr
   }
 }
 
+/** The key of a table that is hashed alone, and so in the term's own type. @throws NotDistributable */
+export async function soleKeyOf(term: Term, binder: Binder): Promise<HashKey> {
+  const type = await typeOf(term, binder)
+  return await keyOf(term, type, type, binder)
+}
+
 /** @throws NotDistributable */
 async function keyOf(term: Term, own: DataType, compared: DataType, binder: Binder): Promise<HashKey> {
   const { occurrence } = term
