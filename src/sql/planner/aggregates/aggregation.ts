@@ -15,6 +15,16 @@ import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from '../placement.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from '../planner-context.ts'
 
+/**
+ * Two-phase aggregation. The first phase aggregates the rows of each task, and the second merges these partial groups:
+ * in one task if they are few, and otherwise in one for each bucket of their keys.
+ *
+ *   SELECT k, sum(x) FROM t GROUP BY k HAVING count(*) > 1
+ *
+ *   first:  SELECT k AS g0, sum(x) AS a0, count(*) AS a1 FROM t GROUP BY 1
+ *   second: SELECT g0, sum(a0) FROM first GROUP BY g0 HAVING sum(a1) > 1
+ */
+
 /** An aggregate query without its result modifiers. */
 export interface GroupedQuery {
   query: Select
@@ -26,7 +36,7 @@ export interface GroupedQuery {
 export interface AggregatedRows {
   placement: Placement
   /** A WITH that computes the query's only table from all inputs of the placement. */
-  prelude?: string | undefined
+  withClause?: string | undefined
 }
 
 export interface Aggregation extends GroupedQuery {
@@ -61,17 +71,32 @@ export async function twoPhasesOf(
   )
 }
 
-/** Phases that shuffle plain rows, if nearly each is a group of its own. @throws NotDistributable */
+/**
+ * Phases that shuffle plain rows, if nearly each is a group of its own.
+ *
+ *   SELECT id, sum(x) FROM t GROUP BY id
+ *
+ *   first:  SELECT id AS g0, x AS d0 FROM t
+ *   second: SELECT g0, sum(d0) FROM first GROUP BY g0
+ *
+ * @throws NotDistributable
+ */
 async function withoutPartialGroups(
   aggregation: Aggregation,
   { mode, first, second, view }: BoundPhases,
   planning: PlannerContext,
 ): Promise<BoundPhases | undefined> {
   const { grouping, placement, isSampled } = aggregation
+  if (mode === 'rows') return undefined
+  // An earlier sample has found that partial groups pay.
+  if (isSampled) return undefined
+  // Otherwise the plain rows might all go to one task.
   const isHashedByKeys = grouping.sets.length === 1 && windowsOf(second).length === 0
-  if (mode === 'rows' || !isHashedByKeys || isSampled) return undefined
+  if (!isHashedByKeys) return undefined
   const scan = scanToSample(placement, grouping.keys)
-  if (scan === undefined || planning.binder.callsUdf(first)) return undefined
+  if (scan === undefined) return undefined
+  // The sample would repeat the calls.
+  if (planning.binder.callsUdf(first)) return undefined
   const plain = await bindPhases(aggregation, placement.inputs, 'rows', planning)
   // Even for one row, the state of `count(text)` is smaller than its argument.
   const isWider =
@@ -88,6 +113,7 @@ export async function bindPhases(
 ): Promise<BoundPhases> {
   const { binder, catalog } = planning
   const phases = await phasesOf(query, grouping, mode, planning)
+  // The tasks of the second phase could not read the parts that belong to their groups.
   if (inputsOf(phases.second, inputs).some(isPartitioned))
     throw new NotDistributable('a subquery beside its aggregates needs a table that is cut')
   const passed = await binder.describe(phases.first)
@@ -102,6 +128,12 @@ export async function bindPhases(
 /**
  * Splits the final phase in two if its keys alone would not spread the work: a grouping set may have no key, and a few
  * groups may have many distinct values. Undefined if no split applies.
+ *
+ *   SELECT count(DISTINCT u) FROM t
+ *
+ *   first, shuffled by d0: SELECT u AS d0 FROM t GROUP BY 1
+ *   each task:             SELECT count(DISTINCT d0) AS a0 FROM bucket
+ *   merge:                 SELECT sum(a0) FROM partial
  */
 async function splitAgain(
   columns: TypedColumn[],
@@ -110,7 +142,10 @@ async function splitAgain(
   planning: PlannerContext,
 ): Promise<BoundPhases | undefined> {
   const hasSets = query.group_sets.length > 1
-  if (mode === 'rows' || windowsOf(query).length > 0 || (!hasSets && values.length === 0)) return undefined
+  // The keys of a plain GROUP BY spread the work by themselves.
+  if (!hasSets && values.length === 0) return undefined
+  // An aggregate of plain rows needs its whole group, and a window needs all groups.
+  if (mode === 'rows' || windowsOf(query).length > 0) return undefined
   const leaf = {
     alias: '',
     columns: new Map(view.columns.map(({ name }) => [name, undefined])),
@@ -152,47 +187,48 @@ export async function planMerge(
       : { ...hashCut(keys, buckets, planning, mode !== 'rows'), isAggregation: true }
   const sql = await binder.print(first)
   const partials = await Promise.all(
-    sources.map(async ({ placement, prelude }, at) => {
+    sources.map(async ({ placement, withClause }, at) => {
       const step = {
         ...placement,
         what: `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`,
-        sql: withPrelude(prelude, sql),
+        sql: prefixed(withClause, sql),
         columns: view.columns,
-        inputs: prelude === undefined ? inputsOf(first, placement.inputs) : placement.inputs,
+        inputs: withClause === undefined ? inputsOf(first, placement.inputs) : placement.inputs,
       }
-      const own = sources.length === 1 ? view : { ...view, name: `__side${at}` }
-      return { view: own, relation: await runner.exchange(step, cut) }
+      const sideView = sources.length === 1 ? view : { ...view, name: `__side${at}` }
+      return { view: sideView, relation: await runner.exchange(step, cut) }
     }),
   )
   const sides = partials.map(each => `FROM ${each.view.name}`)
-  const prelude = sides.length === 1 ? undefined : `WITH ${view.name} AS (${sides.join(' UNION ALL ')})`
+  const withClause = sides.length === 1 ? undefined : `WITH ${view.name} AS (${sides.join(' UNION ALL ')})`
   const others = inputsOf(second, inputs)
   const inOnePlace: Step = {
     how: 'merge',
     what: 'groups',
     parts: 1,
-    sql: withPrelude(prelude, await binder.print(second)),
+    sql: prefixed(withClause, await binder.print(second)),
     columns,
     inputs: [...partials.map(each => allOf(each.view, each.relation)), ...others],
   }
   const all = partials
     .map(({ relation }) => relation)
     .reduce((sum, each) => ({ ...sum, rows: sum.rows + each.rows, bytes: sum.bytes + each.bytes }))
-  if (cut.by !== 'hash' || all.rows === 0 || fitsOneMerge(all, planning)) return inOnePlace
+  const areFew = all.rows === 0 || fitsOneMerge(all, planning)
+  if (cut.by !== 'hash' || areFew) return inOnePlace
   const keyed = byKey(partials, tasks, planning)
   const byBucket: Step = { ...inOnePlace, ...keyed, inputs: [...keyed.inputs, ...others] }
   if (again === undefined) return byBucket
   const what = again.mode === 'sets' ? 'grouping sets' : 'distinct values'
   return await planMerge(
     columns,
-    [{ placement: { ...byBucket, what, isTogether: false }, prelude }],
+    [{ placement: { ...byBucket, what, isTogether: false }, withClause }],
     again,
     planning,
   )
 }
 
-function withPrelude(prelude: string | undefined, sql: string): string {
-  return prelude === undefined ? sql : `${prelude} ${sql}`
+function prefixed(withClause: string | undefined, sql: string): string {
+  return withClause === undefined ? sql : `${withClause} ${sql}`
 }
 
 function inputsOf(query: Query, inputs: readonly Input[]): Input[] {
