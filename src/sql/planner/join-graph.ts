@@ -24,6 +24,7 @@ export class JoinGraph {
     return [...(this.#neighbours.get(table) ?? [])]
   }
 
+  /** Whether an equality joins the table to any other. */
   isKeyed(table: TableOccurrence): boolean {
     return this.#neighbours.has(table)
   }

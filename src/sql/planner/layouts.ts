@@ -10,7 +10,7 @@ import {
 } from './steps/relation.ts'
 import { assignToReplicas } from './steps/replica-assignment.ts'
 import { type Input, type Step } from './steps/step.ts'
-import { remoteBytes, narrowed, scanBytes, shuffleBytes, type Parallelism } from './steps/traffic.ts'
+import { remoteBytes, narrowedMesh, scanBytes, shuffleBytes, type Parallelism } from './steps/traffic.ts'
 import type { ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
@@ -29,6 +29,17 @@ import {
   type PlannerContext,
 } from './planner-context.ts'
 import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
+
+/**
+ * The ways to divide the tables of a SELECT among tasks. For `FROM a JOIN b ON a.x = b.y`, each task runs that same join over:
+ *
+ *   in place: some row groups of a, and all of b
+ *   by range: the row groups of a and of b that overlap one range of x, if both are stored in that order
+ *   by key:   one bucket of a, shuffled by the hash of x, and the same bucket of b, shuffled by that of y
+ *
+ * Here a is the driving table, whose rows may be divided in any way. b.y follows a.x: a task needs only the rows of b
+ * that match its own. A weight is an estimated size in memory.
+ */
 
 /** The partitioned tables of a SELECT, and each task's part of them. */
 export interface PartitionedInputs extends Pick<Step, 'how' | 'parts' | 'inputs'> {
@@ -52,7 +63,8 @@ export interface RangeLayout extends Layout {
 }
 
 /**
- * A shuffle scans all replicas if it would use this fraction of the network budget, and that saves at least `savedMin`.
+ * A shuffle lets every holder of a replica scan it and keep its own buckets, if the plain shuffle would use this fraction
+ * of the network budget, and if that saves at least `savedMin` of the traffic.
  */
 const REPLICAS = { budgetFractionMin: 0.7, savedMin: 1 / 6 } as const
 
@@ -71,8 +83,9 @@ export class Layouts {
   /** Each task reads a part of the table as stored, without a shuffle. */
   inPlace(driving: TableOccurrence, keepsOrder: boolean, parallelism?: Parallelism): Layout {
     const others = this.#analysis.occurrences.filter(each => each !== driving)
-    const planning = this.#on(parallelism, others, driving)
+    const planning = this.#planningFor(parallelism, others, driving)
     const { input, parts } = partitionInPlace(driving, driving.relation, planning, keepsOrder)
+    // A single task has all groups, but if they may exceed its memory, they are better shuffled.
     const isTogether = parts === 1 && !exceedsTask(weightOf(driving.relation, driving.columns), planning)
     const peers = input.peers ?? peersHolding(heldOfTables(others), parts, planning.workers)
     return this.#scanning({ how: 'in place', parts, inputs: [input], isTogether }, peers)
@@ -81,6 +94,8 @@ export class Layouts {
   /**
    * Partitions by key ranges without a shuffle. Undefined if the tables are not clustered by a useful key.
    * @param keyGroups Keys, each with its followers.
+   * @param together Columns by any of which rows should preferably be co-located.
+   * @param bytesMin The ranges must partition at least this much.
    * @param accepts Whether it suffices to partition only the named tables.
    */
   byRange(
@@ -90,10 +105,13 @@ export class Layouts {
     parallelism?: Parallelism,
     accepts: (cut: string[]) => boolean = () => true,
   ): RangeLayout | undefined {
-    const planning = this.#on(parallelism, this.#analysis.occurrences)
+    const planning = this.#planningFor(parallelism, this.#analysis.occurrences)
     const choices = keyGroups.flatMap(joinGroup => {
       const isTogether = this.isTogether(joinGroup, together)
-      if (!planning.tuning.ranges || (joinGroup.length === 1 && !isTogether)) return []
+      if (!planning.tuning.ranges) return []
+      // Ranges gain nothing over a plain scan unless they serve a join, or keep groups together.
+      const tablesMin = isTogether ? 1 : 2
+      if (joinGroup.length < tablesMin) return []
       const ranges = rangesOf(
         largest(joinGroup, ({ occurrence }) => bytesOf(occurrence.relation, occurrence.columns))!,
         partsOfKeys(joinGroup, planning),
@@ -102,13 +120,16 @@ export class Layouts {
       const all = inputsByRange(joinGroup, ranges, isTogether)
       // The ranges come from the largest table, so another table may be skewed across them.
       const inputs = all.filter(input => isEven(input) || !isLargeInput(input, ranges.length, planning))
-      if (inputs[0] !== all[0] || !accepts(inputs.map(({ name }) => name))) return []
+      // Followers can be divided only along with the driving table.
+      if (inputs[0] !== all[0]) return []
+      if (!accepts(inputs.map(({ name }) => name))) return []
       const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
       const keys = joinGroup.filter(({ occurrence }) => inputs.some(({ name }) => name === occurrence.name))
-      return bytes >= bytesMin && inputs.length > (isTogether ? 0 : 1)
+      return bytes >= bytesMin && inputs.length >= tablesMin
         ? [{ keys, inputs, bytes, isTogether, parts: ranges.length }]
         : []
     })
+    // Ranges that keep groups together count twice, because they also spare the shuffle of those groups.
     const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
     if (best === undefined) return undefined
     const { keys, inputs, isTogether, parts } = best
@@ -128,7 +149,7 @@ export class Layouts {
   /**
    * Shuffles each table by the hash of its keys.
    * @param sizes The task and bucket counts at full parallelism.
-   * @param prescanned Tables that a prescan has already written to those buckets.
+   * @param prescanned Tables that an earlier step has already filtered and written to those buckets.
    */
   byKey(
     keys: CoPartitionGroup,
@@ -137,18 +158,18 @@ export class Layouts {
     prescanned: ReadonlyMap<TableOccurrence, Exchange>,
     parallelism?: Parallelism,
   ): Layout {
-    const shrunk = new Map(prescanned)
+    const bucketed = new Map(prescanned)
     for (const member of keys) {
       const written = writtenByKeys(member)
-      if (written?.buckets === sizes.buckets) shrunk.set(member.occurrence, written.relation)
+      if (written?.buckets === sizes.buckets) bucketed.set(member.occurrence, written.relation)
     }
     const { occurrences } = this.#analysis
     const mesh = this.#planning.workers
-    const planning = this.#on(parallelism, occurrences)
+    const planning = this.#planningFor(parallelism, occurrences)
     const isNarrow = planning.workers !== mesh
     const wanted = isNarrow ? partsOfKeys(keys, planning) : sizes.parts
     const buckets =
-      isNarrow && shrunk.size === 0 ? bucketsFor(wanted, weightOfKeys(keys), planning) : sizes.buckets
+      isNarrow && bucketed.size === 0 ? bucketsFor(wanted, weightOfKeys(keys), planning) : sizes.buckets
     const parts = Math.min(wanted, buckets)
     const peers = peersHolding(heldOfTables(occurrences), parts, planning.workers)
     const plainBytes = keys.reduce((sum, { occurrence }) => sum + shuffleBytes(occurrence, mesh), 0)
@@ -164,7 +185,7 @@ export class Layouts {
         planning,
         false,
       )
-      const ready = shrunk.get(occurrence)
+      const ready = bucketed.get(occurrence)
       if (ready !== undefined) return { member, cut, bytes: remoteBytes(ready.bytes, mesh) }
       const plain = { member, cut, bytes: shuffleBytes(occurrence, mesh) }
       // Parsing text several times costs more than sending it.
@@ -182,7 +203,7 @@ export class Layouts {
           const { occurrence } = member
           const assignment = 'assignment' in table ? table.assignment : undefined
           const relation =
-            shrunk.get(occurrence) ??
+            bucketed.get(occurrence) ??
             (await shuffleByKeys(member, cut, this.#scanPlanner, this.#planning, assignment))
           return { view: { name: occurrence.name, columns: relation.columns }, relation }
         }),
@@ -192,7 +213,7 @@ export class Layouts {
       // If more tasks are needed, one task per bucket keeps every bucket on its planned peer.
       const aligned = keyed.parts === parts ? keyed : byKey(exchanges, buckets, planning)
       const readers = Array.from({ length: aligned.parts }, (_, task) => peers[task % parts]!)
-      return { ...this.#at(readers, aligned), ...properties }
+      return { ...this.#runningOn(readers, aligned), ...properties }
     }
     return {
       partitioned: keys.map(({ occurrence }) => occurrence.name),
@@ -200,16 +221,16 @@ export class Layouts {
       parts,
       peers,
       partitions: keys.map(({ occurrence }) => {
-        const relation = shrunk.get(occurrence) ?? occurrence.relation
+        const relation = bucketed.get(occurrence) ?? occurrence.relation
         return evenly(amountOf({ relation, columns: occurrence.columns }), parts)
       }),
-      shuffled: keys.flatMap(({ occurrence }) => (shrunk.has(occurrence) ? [] : [amountOf(occurrence)])),
+      shuffled: keys.flatMap(({ occurrence }) => (bucketed.has(occurrence) ? [] : [amountOf(occurrence)])),
       movedBytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
       run,
     }
   }
 
-  /** A null-supplied follower does not co-locate rows, because its NULLs appear in every task. */
+  /** A key that an outer join may fill with NULL does not co-locate rows, because those NULLs appear in every task. */
   isTogether(joinGroup: readonly ColumnOrigin[], together: readonly ColumnOrigin[]): boolean {
     return joinGroup.some(
       key =>
@@ -227,30 +248,30 @@ export class Layouts {
       partitioned: inputs.map(({ name }) => name),
       peers,
       movedBytes: inputs.reduce((sum, input) => sum + scanBytes(input, peers, this.#planning.workers), 0),
-      run: async () => this.#at(peers, partitioned),
+      run: async () => this.#runningOn(peers, partitioned),
     }
   }
 
-  #at<Some extends Pick<Step, 'inputs'>>(peers: string[], some: Some): Some {
-    if (this.#planning.workers.overNetwork !== true) return some
-    return { ...some, inputs: some.inputs.map(input => ({ ...input, peers })) }
+  #runningOn<Some extends Pick<Step, 'inputs'>>(peers: string[], step: Some): Some {
+    if (this.#planning.workers.overNetwork !== true) return step
+    return { ...step, inputs: step.inputs.map(input => ({ ...input, peers })) }
   }
 
-  #on(
+  #planningFor(
     parallelism: Parallelism | undefined,
     wanted: readonly TableOccurrence[],
     scanned?: TableOccurrence,
   ): PlannerContext {
     const planning = this.#planning
     return parallelism
-      ? { ...planning, workers: narrowed(planning.workers, parallelism, wanted, scanned) }
+      ? { ...planning, workers: narrowedMesh(planning.workers, parallelism, wanted, scanned) }
       : planning
   }
 }
 
 function amountsOf(input: Input, parts: number): Amount[] {
   if (!('splits' in input)) return evenly(amountOf(input), parts)
-  return input.splits.map(own => amountOfSplits(own, input))
+  return input.splits.map(ofTask => amountOfSplits(ofTask, input))
 }
 
 /** A task may get this multiple of an even share of a table, or two splits. */
@@ -260,7 +281,7 @@ function isEven(input: Input): boolean {
   if (!('splits' in input)) return true
   const { splits, relation } = input
   const bytesMax = (UNEVEN_MAX / splits.length) * bytesOfSplits(relation.splits)
-  return splits.every(own => own.length <= 2 || bytesOfSplits(own) <= bytesMax)
+  return splits.every(ofTask => ofTask.length <= 2 || bytesOfSplits(ofTask) <= bytesMax)
 }
 
 function heldOfPart(inputs: readonly Input[], part: number): BytesByPeer {

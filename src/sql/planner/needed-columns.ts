@@ -25,6 +25,10 @@ import { usedPaths } from './used-paths.ts'
 /**
  * Column pruning: a table keeps every column whose name appears anywhere in the query, except after the alias of
  * another table. This over-approximates, but cannot change how a name resolves.
+ *
+ *   SELECT t.a, b FROM t JOIN u USING (k)
+ *
+ *   tasks read a, b and k of t, and b and k of u, as far as the tables have them
  */
 export class NeededColumns {
   readonly #names = new Set<string>()
@@ -144,6 +148,7 @@ export class NeededColumns {
   }
 
   #mark(from: From, isStarred: boolean): void {
+    // A star, the table as a row, and aliases by position all use columns without naming them.
     const isEntire =
       isStarred ||
       this.#bare.has(folded(from.alias)) ||
@@ -158,6 +163,7 @@ export class NeededColumns {
   }
 }
 
+/** Whether a query only passes on the columns of one table. Joins, groups and modifiers may compare all of them. */
 function isStarOnly(query: Query): boolean {
   if (query.type !== 'SELECT_NODE' || query.from_table.type === 'JOIN' || query.modifiers.length > 0)
     return false

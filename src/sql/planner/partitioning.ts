@@ -12,6 +12,17 @@ import {
 } from './planner-context.ts'
 import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
+/**
+ * Chooses which tables of a SELECT are divided among tasks, and by which key. The others are broadcast.
+ *
+ *   FROM events e JOIN users u ON u.id = e.user_id JOIN countries c ON c.code = u.country
+ *
+ *   e is partitioned by user_id, u by id, and the small c is broadcast
+ *
+ * A SELECT is linear in a table if its results over any parts of that table add up to the whole result. Such a table
+ * drives the partitioning, and those that are joined on its key may follow it.
+ */
+
 /** The tables of a SELECT to co-partition, chosen to cover the most bytes of its large tables. Nothing has run yet. */
 export type Partitioning = {
   /** The tables that can be partitioned. */
@@ -46,6 +57,7 @@ export async function partitioningOf(
     broadcast: large.filter(each => !partitioned.includes(each)),
   })
   const main = largest(rows.linear, sizeOf)
+  // A FULL join is linear in neither side, but both sides can be hashed by its keys together.
   const pair = largest((await HashKeys.of(rows.pairs, planning.binder)).pairs(), bytesOfKeys)
   if (pair !== undefined && (main === undefined || bytesOfKeys(pair) > sizeOf(main)))
     return { by: 'full join', joinGroup: pair, ...partitioning(tablesOf(pair)) }
@@ -58,7 +70,7 @@ export async function partitioningOf(
   const tablesNamed = (names: readonly string[]): TableOccurrence[] =>
     occurrences.filter(({ name }) => names.includes(name))
   // Ranges need no shuffle, so they win unless they broadcast most of what hashing would partition, or one more large
-  // table. A table that a prescan will shrink does not count.
+  // table. A table that is filtered in a step of its own before its broadcast does not count.
   const bytesMin = bytesOfKeys(hashed.partitioned.map(occurrence => ({ occurrence }))) / 2
   const isNoWorse = (names: readonly string[]): boolean => {
     const { broadcast } = partitioning(tablesNamed(names))
@@ -109,11 +121,11 @@ function bestGroup(
       .toSorted(
         (a, b) => largeBytes(tablesOf(b)) - largeBytes(tablesOf(a)) || bytesOfKeys(b) - bytesOfKeys(a),
       )[0] ?? []
-  const own = bestOf(main)
-  const ownBytes = largeBytes([main, ...tablesOf(own)])
-  if (ownBytes === largeBytes(large)) return own
+  const ofMain = bestOf(main)
+  const mainBytes = largeBytes([main, ...tablesOf(ofMain)])
+  if (mainBytes === largeBytes(large)) return ofMain
   const other = largest(linear.filter(each => each !== main).map(bestOf), each => largeBytes(tablesOf(each)))
-  return other !== undefined && largeBytes(tablesOf(other)) > ownBytes ? other : own
+  return other !== undefined && largeBytes(tablesOf(other)) > mainBytes ? other : ofMain
 }
 
 function tablesOf(joinGroup: CoPartitionGroup): TableOccurrence[] {

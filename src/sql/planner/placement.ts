@@ -34,9 +34,11 @@ import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.t
 /** Which rows of which table each task of a SELECT gets. */
 export interface Placement extends Omit<PartitionedInputs, 'key'>, Pick<Step, 'what'> {}
 
+/** What the rest of the SELECT wants of a placement. */
 export interface PlacementHints {
   /** Columns by any of which rows should preferably be co-located. */
   together: readonly ColumnOrigin[]
+  /** Tasks should get consecutive rows, in the order of the files. */
   keepsOrder: boolean
   /** Tables that subqueries read per group. They can be partitioned only if each group is in one task. */
   afterGroups?: readonly BaseTable[]
@@ -52,8 +54,15 @@ interface Plan extends Cost {
 }
 
 /**
- * Chooses the join strategy of a SELECT. The driving table, in which the SELECT is linear, is partitioned. Tables
- * joined on its key may be co-partitioned, and all others are broadcast. The layout with the shortest estimated time wins.
+ * Chooses the join strategy of a SELECT. The layout with the shortest estimated time wins.
+ *
+ *   SELECT … FROM a JOIN b ON a.x = b.y
+ *
+ *   broadcast, each task: SELECT … FROM (a part of a) JOIN (all of b) ON a.x = b.y
+ *   shuffle, each task:   SELECT … FROM (a bucket of a, by x) JOIN (that bucket of b, by y) ON a.x = b.y
+ *
+ * The driving table a is always partitioned, so the SELECT must be linear in it: its results over any parts of a must add
+ * up to the whole. Tables joined on its key may follow it. A prescan filters a table in a step of its own before the join.
  */
 export class Placer {
   readonly #analysis: QueryAnalysis
@@ -79,7 +88,7 @@ export class Placer {
       const { joinGroup } = chosen
       const properties = { key: titleOfKeys(joinGroup), isTogether: false }
       return await this.#best(parallelism => [
-        layouts.byKey(joinGroup, properties, this.#sizesOf(joinGroup), new Map(), parallelism),
+        layouts.byKey(joinGroup, properties, this.#tasksAndBucketsFor(joinGroup), new Map(), parallelism),
       ])
     }
     const { driving, ranged, layoutOn } = chosen
@@ -117,7 +126,7 @@ export class Placer {
   ): Promise<Placement> {
     const texts = keys.map(({ text }) => text)
     const planning = this.#planning
-    const { parts, buckets } = this.#sizesOf([{ occurrence }])
+    const { parts, buckets } = this.#tasksAndBucketsFor([{ occurrence }])
     const relation = await this.#scanPlanner.prescan(occurrence, hashCut(texts, buckets, planning, false))
     const view = { name: occurrence.name, columns: relation.columns }
     const keyed = byKey([{ view, relation }], parts, planning)
@@ -138,14 +147,15 @@ export class Placer {
     const { together, keepsOrder } = hints
     const { joinGroup, isTogether } = this.#forGroups(all, hints)
     const others = joinGroup.filter(({ occurrence }) => occurrence !== main)
-    const sizes = this.#sizesOfJoin([{ occurrence: main }, ...others], joinGroup)
+    const sizes = this.#tasksAndBucketsOfJoin([{ occurrence: main }, ...others], joinGroup)
     const { parts, buckets } = sizes
     // Writing buckets costs three times as much as one file, and is wasted if the table is then broadcast.
     const atMost = others.map(({ occurrence }) => this.#scanPlanner.afterPrescan(occurrence, parts))
     const mayNeedBuckets =
       this.#isTooLarge(atMost) ||
       isWorthShuffle(main, atMost, parts, planning) ||
-      (!keepsOrder && mayShuffle(atMost, planning) && this.#mayExceedBudget(main, parts))
+      (!keepsOrder && mayShuffle(atMost, planning) && this.#broadcastExceedsBudget(main, parts))
+    // A table that all tasks together read in less than the fixed cost of a step is broadcast in any case.
     const large = mayNeedBuckets
       ? others.filter(
           ({ occurrence }) =>
@@ -165,7 +175,7 @@ export class Placer {
         return [member.occurrence, await shuffleByKeys(member, cut, this.#scanPlanner, planning)] as const
       })
     const shrunk = new Map(await Promise.all(prescans))
-    const left = large.map(({ occurrence }) => ({
+    const afterPrescans = large.map(({ occurrence }) => ({
       relation: shrunk.get(occurrence) ?? occurrence.relation,
       columns: occurrence.columns,
     }))
@@ -178,11 +188,11 @@ export class Placer {
       parallelism => {
         const keyed = (): Layout =>
           layouts.byKey([...hashed.slice(1), hashed[0]!], properties, sizes, shrunk, parallelism)
-        if (this.#isTooLarge(left)) return [keyed()]
+        if (this.#isTooLarge(afterPrescans)) return [keyed()]
         const ranged = layouts.byRange(groups, together, 0, parallelism)
         return [
           ...(ranged ? variantsOf(ranged, keepsOrder) : [layouts.inPlace(main, keepsOrder, parallelism)]),
-          ...(mayShuffle(left, planning) ? [keyed()] : []),
+          ...(mayShuffle(afterPrescans, planning) ? [keyed()] : []),
         ]
       },
       new Map([...shrunk].map(([occurrence, exchange]) => [occurrence, allPrescanned(occurrence, exchange)])),
@@ -196,24 +206,24 @@ export class Placer {
   ): { joinGroup: CoPartitionGroup; isTogether: boolean } {
     const [driving, ...followers] = joinGroup
     if (driving === undefined) return { joinGroup, isTogether: false }
-    // A null-supplied follower does not co-locate rows, because its NULLs appear in every task.
+    // A key that an outer join may fill with NULL does not co-locate rows, because those NULLs appear in every task.
     const linear = joinGroup.filter(({ occurrence }) => this.#analysis.rows.linear.includes(occurrence))
     const isGroupKey = (at: number): boolean =>
       linear.some(({ occurrence, keys }) => {
         const { column } = keys[at]!
         return column !== undefined && together.some(each => isSameOrigin(each, { occurrence, column }))
       })
-    const early = followers.filter(({ occurrence }) => !afterGroups.includes(occurrence.table))
+    const beforeGroups = followers.filter(({ occurrence }) => !afterGroups.includes(occurrence.table))
     if (!driving.keys.every((_, at) => isGroupKey(at)))
-      return { joinGroup: [driving, ...early], isTogether: false }
+      return { joinGroup: [driving, ...beforeGroups], isTogether: false }
     // Two-phase aggregation can merge the NULL group from all tasks. Without it, that group must stay in one task.
-    if (!keepsOrder && early.length === followers.length)
+    if (!keepsOrder && beforeGroups.length === followers.length)
       return { joinGroup, isTogether: !spreadsNullKeys(driving) }
     return { joinGroup: [{ ...driving, unmatched: [] }, ...followers], isTogether: true }
   }
 
   /** Whether broadcasting all other tables to a scan of this one would exceed the network budget. */
-  #mayExceedBudget(main: TableOccurrence, parts: number): boolean {
+  #broadcastExceedsBudget(main: TableOccurrence, parts: number): boolean {
     const others = this.#analysis.occurrences.filter(each => each !== main)
     const { broadcast } = joinCosts(main, others, parts, this.#planning)
     return broadcast.movedBytes > this.#planning.budgetBytes
@@ -257,12 +267,14 @@ export class Placer {
       layouts.map(planOf).sort((a, b) => a.elapsedNs - b.elapsedNs)
     function* plans(): Generator<Plan> {
       yield* fastestFirst(widest)
+      // The caller has fixed the number of tasks.
       if (tuning.parts !== undefined) return
       for (const fewer of parallelismLevels(workers, bytesOfAll(occurrences)).slice(1))
         yield* fastestFirst(choices(fewer))
     }
     const { layout, ready } = firstAffordable(
       plans(),
+      // The budget limits only joins.
       occurrences.length > 1 ? planning.budgetBytes : Infinity,
     )
     return await this.withBroadcasts(await layout.run(), ready)
@@ -273,8 +285,10 @@ export class Placer {
    */
   #cheaperSource(occurrence: TableOccurrence, whole: Input, peers: readonly string[]): Input {
     const { relation, columns } = occurrence
+    const isParquet = relation.kind === 'stored' && relation.columnFractions !== undefined
+    if (!isParquet) return whole
     // If the prescan dropped columns, its filter is no longer in the query.
-    if (relation.kind !== 'stored' || !relation.columnFractions || whole.columns !== columns) return whole
+    if (whole.columns !== columns) return whole
     const { workers } = this.#planning
     if (workers.overNetwork !== true) return whole
     const savedBytes = broadcastBytes(whole, peers, workers) - broadcastBytes(occurrence, peers, workers)
@@ -319,21 +333,22 @@ export class Placer {
   }
 
   /** Adopts the buckets of a table that is already hashed by the keys, unless they are far too few. */
-  #sizesOfJoin(
+  #tasksAndBucketsOfJoin(
     tables: readonly Pick<ColumnOrigin, 'occurrence'>[],
     joinGroup: CoPartitionGroup,
   ): { parts: number; buckets: number } {
-    const wanted = this.#sizesOf(tables)
+    const wanted = this.#tasksAndBucketsFor(tables)
     const written = joinGroup.map(writtenByKeys).find(each => each && 2 * each.buckets >= wanted.buckets)
     return written ? { parts: Math.min(wanted.parts, written.buckets), buckets: written.buckets } : wanted
   }
 
-  #sizesOf(keys: readonly Pick<ColumnOrigin, 'occurrence'>[]): { parts: number; buckets: number } {
+  #tasksAndBucketsFor(keys: readonly Pick<ColumnOrigin, 'occurrence'>[]): { parts: number; buckets: number } {
     const parts = partsOfKeys(keys, this.#planning)
     return { parts, buckets: bucketsFor(parts, weightOfKeys(keys), this.#planning) }
   }
 }
 
+/** The layout, and its variant that follows the replicas, in which rows lose the order of their files. */
 function variantsOf(layout: RangeLayout | undefined, keepsOrder: boolean): Layout[] {
   return [layout, keepsOrder ? undefined : layout?.onHolders()].filter(each => each !== undefined)
 }

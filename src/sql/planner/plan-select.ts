@@ -22,11 +22,25 @@ import { commonKeysOf, isComputed, scannedBy } from './windows/window-keys.ts'
 /** A LIMIT up to this is first tried on the table's first split, before all tasks are launched. */
 const LIMIT_PROBE_ROWS_MAX = 100_000n
 
-/** Plans one SELECT whose uncorrelated subqueries are materialized. Mutates the tree. @throws NotDistributable */
+/**
+ * Plans one SELECT whose uncorrelated subqueries are materialized. Each task runs it unchanged over a part of the rows,
+ * provided that each group or window partition is in one task. Other groups take two phases.
+ *
+ *   SELECT k, sum(x) FROM t WHERE x > 0 GROUP BY k
+ *
+ *   if t is partitioned by k, each task: SELECT k, sum(x) FROM t WHERE x > 0 GROUP BY k
+ *   otherwise, each task:                SELECT k, sum(x) AS a0 FROM t WHERE x > 0 GROUP BY k
+ *   and the merge:                       SELECT k, sum(a0) FROM partial GROUP BY k
+ *
+ * DISTINCT, ORDER BY and LIMIT, the result modifiers, are planned on top of that. Mutates the tree.
+ * @throws NotDistributable
+ */
 export async function planSelect(query: Select, planning: PlannerContext): Promise<Step> {
   const { binder, functions } = planning
   const analysis = new QueryAnalysis(query, planning)
+  // Each task would draw a sample of its own.
   if (query.sample !== null) throw new NotDistributable('it draws a sample')
+  // `SELECT (SELECT sum(t.x)) FROM t` has one row, and would get one from each task.
   if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
   const modifiers = await resultModifiersOf(query, binder)
   const body: Select = { ...query, select_list: [...query.select_list, ...modifiers.hidden], modifiers: [] }
@@ -46,13 +60,16 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   const windows = windowsOf(query)
   if (functions.isGrouped(query)) {
     const grouping = await Grouping.of(query, analysis.rows, planning)
+    // A window needs all groups, so they are merged wherever their rows are.
     const together =
       windows.length > 0 ? [] : grouping.commonKeys.flatMap(key => originOf(key, analysis.rows) ?? [])
     // Users expect list() and first() to follow file order, although SQL does not guarantee it.
     const keepsOrder = functions.aggregatesIn(resultsOf(query)).some(each => formulaOf(each) === undefined)
     const inAggregates = tablesIn(functions.aggregatesIn(resultsOf(query)))
-    const early = new Set([...inAggregates, ...tablesIn(grouping.keys)].map(each => each.table_name))
-    const afterGroups = tablesIn(resultsOf(query)).filter(each => !early.has(each.table_name))
+    const readBeforeGroups = new Set(
+      [...inAggregates, ...tablesIn(grouping.keys)].map(each => each.table_name),
+    )
+    const afterGroups = tablesIn(resultsOf(query)).filter(each => !readBeforeGroups.has(each.table_name))
     const placement = await placer.place({ together, keepsOrder, afterGroups })
     // An aggregate that needs all rows of its group would only bring a split key together again.
     if (placement.isTogether && keepsOrder) return await singlePhase(placement)
@@ -82,7 +99,15 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   return await singlePhase(split ?? placement, isScan)
 }
 
-/** Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task. */
+/**
+ * Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task.
+ *
+ *   SELECT rank() OVER (PARTITION BY k, g ORDER BY ts), sum(x) OVER (PARTITION BY k) FROM t
+ *
+ *   each task: the same SELECT over a stored range of k, or else over a bucket of t shuffled by k
+ *
+ * @throws NotDistributable
+ */
 async function placeWindows(
   query: Select,
   analysis: QueryAnalysis,
@@ -95,7 +120,7 @@ async function placeWindows(
     throw new NotDistributable('its windows have no common PARTITION BY over one table')
   const { driving, keys } = common
   const origins = keys.flatMap(({ key }) => originOf(key, analysis.rows) ?? [])
-  // Users expect row_number() and lag() without an order to follow that of the files.
+  // Users expect row_number() and lag() without an order to follow that of the files. Only ranges ensure it.
   const keepsOrder = windows.some(({ orders, type }) => orders.length === 0 && type !== 'WINDOW_AGGREGATE')
   const keyGroups = origins.map(origin => analysis.followersOf(origin))
   const ranged = await placer.byRange(keyGroups, { together: origins, keepsOrder })
@@ -110,23 +135,28 @@ async function placeWindows(
   return await placer.byHash(driving, await Promise.all(hashKeys))
 }
 
-/** Answers `FROM t LIMIT 10` in one task, from the beginning of the table. Undefined when that has too few rows. */
+/**
+ * Answers a LIMIT in one task, from the first split of the table: a row group, or a block of text. Undefined when that
+ * has too few rows.
+ *
+ *   SELECT id FROM t WHERE x > 5 LIMIT 10
+ *
+ *   one task: SELECT id FROM (the first split of t) WHERE x > 5 LIMIT 10
+ */
 async function fromFirstSplit(
   { query, occurrences, rows }: QueryAnalysis,
   { limit, columns }: ResultModifiers,
   { binder, runner }: PlannerContext,
 ): Promise<Step | undefined> {
   const [only] = rows.linear
-  if (
-    limit === undefined ||
-    limit > LIMIT_PROBE_ROWS_MAX ||
-    only?.relation.kind !== 'stored' ||
-    occurrences.length > 1
-  )
-    return undefined
+  if (limit === undefined || limit > LIMIT_PROBE_ROWS_MAX) return undefined
+  // The result of an earlier step has no splits.
+  if (only?.relation.kind !== 'stored') return undefined
+  // The task gets no other table, such as that of a subquery.
+  if (occurrences.length > 1) return undefined
   const { splits } = only.relation
   const rowsBeforeLast = splits.slice(0, -1).reduce((sum, split) => sum + (split.rows ?? Infinity), 0)
-  // Data skipping has often left only the splits that the LIMIT needs.
+  // Data skipping has often left only the splits that the LIMIT needs. With long rows, these may exceed one task.
   const readsAll = splits.length <= 1 || (rowsBeforeLast < limit && !hasLongRows(only))
   const step: Step = {
     how: 'in place',

@@ -19,12 +19,18 @@ import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } f
 import type { Binder } from '../parser/binder.ts'
 import type { Functions } from '../parser/functions.ts'
 
+/**
+ * The state that all planning shares, and the rules for the sizes of tasks and buckets. "Bytes" are the stored bytes of the
+ * columns that are read, and a "weight" is their estimated size in memory. A task that runs out of memory runs again over
+ * slices of its input.
+ */
+
 /** The tables of one query. Each reference has a unique name, so that it can be filtered and projected separately. */
 export class QueryCatalog {
   readonly relations: Map<string, Relation>
   /** Tables that hold a materialized subquery. */
   readonly results: Set<string>
-  /** Tables that a prescan has already filtered. */
+  /** Tables that an earlier step has already filtered. */
   readonly filtered: Set<string>
   /** Tables whose duplicate rows cannot affect the result, and are worth removing in each task of a scan. */
   readonly deduplicated: Set<string>
@@ -124,7 +130,10 @@ export function bucketsFor(parts: number, weight: number, planning: PlannerConte
   return Math.min(BUCKETS_MAX, Math.max(parts, planning.tuning.parts ?? needed))
 }
 
-/** The task count for `bytes` of stored input: one per worker if that pays, or several waves for large inputs. */
+/**
+ * The task count for `bytes` of stored input: one per worker if that pays, or several waves for large inputs. On 8
+ * workers with 1 GiB each, 10 MiB get 3 tasks and 1 GiB gets 8. 10 GiB need 20 tasks of 512 MiB, and get 3 waves of 8.
+ */
 export function partsFor(bytes: number, weight: number, planning: PlannerContext): number {
   const { tuning, workers } = planning
   const all = Math.max(1, countOf(workers))
@@ -149,7 +158,10 @@ export function partsOfTables(tables: readonly ReadTable[], planning: PlannerCon
 /** The minimum size of a row in a join's hash table, however well it compresses. */
 const ROW_BYTES_MIN = 16
 
-/** Whether a table is too large to broadcast to `parts` tasks. With few tasks, a broadcast beats a shuffle. */
+/**
+ * Whether a table is too large to broadcast to `parts` tasks. With few tasks, a broadcast beats a shuffle: by default
+ * the limit is 192 MiB for two tasks, 96 MiB for three, and 64 MiB for more.
+ */
 export function isLargeInput(table: ReadTable, parts: number, planning: PlannerContext): boolean {
   const { relation, columns } = table
   const bytes = bytesOf(relation, columns)
@@ -209,6 +221,7 @@ export function partitionInPlace(
   given?: ScanAssignment,
 ): { input: Input; parts: number } {
   const count = partsFor(bytesOf(relation, columns), weightOf(relation, columns), planning)
+  // A slice holds consecutive rows, or, where their order is free, those with some hashes of the whole row.
   const view = {
     name,
     columns,

@@ -7,6 +7,11 @@ import { fence } from './subqueries/inner-queries.ts'
 /**
  * DuckDB pushes a condition into a subquery by replacing each column with its expression. So subqueries that mention a
  * column twice, as in `CASE WHEN x = 1 THEN 2 ELSE x END AS x`, each double the condition.
+ * A fence, OFFSET 0, stops that:
+ *
+ *   FROM (SELECT CASE … END AS x FROM (SELECT CASE … END AS x FROM (… twenty more …))) WHERE x = 5
+ *
+ *   FROM (SELECT CASE … END AS x FROM (… (SELECT CASE … END AS x FROM (…) OFFSET 0) …)) WHERE x = 5
  */
 
 /** How often the conditions that reach a query mention each of its columns, by folded name. */

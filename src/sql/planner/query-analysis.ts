@@ -45,7 +45,7 @@ export interface JoinLink {
 /** The scope of a FROM clause or join subtree, and the tables by which it can be partitioned. */
 export interface FromScope extends Scope {
   /**
-   * Tables over which the FROM distributes: evaluating it on each partition of one and concatenating gives all rows.
+   * The tables in which the FROM is linear: evaluating it on each partition of one and concatenating gives all rows.
    */
   linear: readonly TableOccurrence[]
   /** The same holds for both sides of a full join, when they are co-partitioned by these keys. */
@@ -67,6 +67,12 @@ const NO_ROWS: FromScope = { leaves: [], merged: new Map(), linear: [], pairs: [
 
 /**
  * Static analysis of a query: pushable predicates, join keys and needed columns. Ambiguous names yield no conclusions.
+ *
+ *   SELECT … FROM a LEFT JOIN b ON a.x = b.y AND b.z > 0 WHERE a.w = 1
+ *
+ *   linear:     a, since the join of each part of a with all of b gives a part of the result
+ *   conditions: w = 1 for the scan of a, and z > 0 for that of b
+ *   links:      a.x → b.y, but not the reverse, since a row of a appears even without a match
  */
 export class QueryAnalysis {
   readonly query: Query
@@ -111,6 +117,7 @@ export class QueryAnalysis {
     const joinGroup = [key]
     for (const member of joinGroup) {
       for (const { from, to, isNullSafe } of this.links) {
+        // Callers select rows by ranges and IN, which never match a NULL, and by the statistics of plain columns.
         if (isNullSafe || !isOrigin(from) || !isOrigin(to) || !isSameOrigin(from, member)) continue
         const isNew = joinGroup.every(({ occurrence }) => occurrence !== to.occurrence)
         if (isNew && isSameType(keyType(from.column.type), keyType(to.column.type))) joinGroup.push(to)
@@ -156,10 +163,10 @@ export class QueryAnalysis {
   }
 
   #mayAggregateOuter(inner: Query): boolean {
-    const own = { ...(this.#rowsOf.get(inner) ?? NO_ROWS), outer: undefined }
+    const withoutOuter = { ...(this.#rowsOf.get(inner) ?? NO_ROWS), outer: undefined }
     return this.#functions.aggregatesIn(Object.values(inner)).some(aggregate => {
       const columns = ownExpressions(aggregate).filter(each => each.class === 'COLUMN_REF')
-      return columns.length > 0 && columns.every(each => originOf(each, own) === undefined)
+      return columns.length > 0 && columns.every(each => originOf(each, withoutOuter) === undefined)
     })
   }
 
@@ -167,6 +174,7 @@ export class QueryAnalysis {
   #from(from: From, lateral?: Scope): FromScope {
     if (from.type === 'EMPTY') return NO_ROWS
     const alias = folded(from.alias)
+    // A sample of a part is no part of the sample, so nothing is concluded of a sampled table.
     const isPlain = from.sample === null
     if (isPlain && from.type === 'JOIN') return this.#join(from)
     if (isPlain && from.type === 'SUBQUERY') return this.#derived(from, lateral)
@@ -191,6 +199,7 @@ export class QueryAnalysis {
     lateral?: Scope,
   ): FromScope {
     const inner = this.#query(node, lateral)
+    // Groups, windows and limits depend on other rows, so the tables below them cannot be divided or filtered.
     if (node.type !== 'SELECT_NODE' || !this.#functions.isLinear(node) || this.hasOuterAggregate)
       return { ...NO_ROWS, leaves: [leafOf(folded(alias), undefined)] }
     return {
@@ -227,6 +236,7 @@ export class QueryAnalysis {
       }
       both.merged.set(folded(name), linear[0] && termOf(column(name), sides[linear[0]]))
     }
+    // A NATURAL join with unknown columns may have merged any name.
     if (using === undefined)
       for (const name of both.leaves.flatMap(leaf => [...leaf.columns.keys()]))
         both.merged.set(name, undefined)
@@ -271,6 +281,7 @@ export class QueryAnalysis {
     // `x IN (SELECT y …)` is an equality, too: as a conjunct its NULL counts as false.
     if (conjunct.class !== 'SUBQUERY' || conjunct.comparison_type !== 'COMPARE_EQUAL') return []
     const inner = conjunct.subquery.node
+    // Without some rows of its tables, a subquery with groups or a limit would give other values.
     if (inner.type !== 'SELECT_NODE' || !this.#functions.isLinear(inner)) return []
     const rows = this.scopeOf(inner)
     const items = this.#itemsOf(inner, rows) ?? []
@@ -286,7 +297,7 @@ export class QueryAnalysis {
     return []
   }
 
-  /** Returns the links in both directions. */
+  /** Returns the links in both directions. None unless each side is a function of one table, and the tables differ. */
   #equal(a: Expression, scopeOfA: Scope, b: Expression, scopeOfB: Scope, isNullSafe: boolean): JoinLink[] {
     this.graph.add(a, scopeOfA, b, scopeOfB)
     const ofA = this.#termOf(a, scopeOfA)
@@ -314,12 +325,12 @@ export class QueryAnalysis {
   /** Undefined if the number of columns is not statically known. */
   #itemsOf({ select_list: list }: Select, rows: FromScope): Item[] | undefined {
     const [leaf, other] = rows.leaves
-    const own = { ...rows, outer: undefined }
+    const withoutOuter = { ...rows, outer: undefined }
     const items: Item[] = []
     for (const item of list) {
       if (isPlainStar(item) && leaf?.isOpen === false && other === undefined) items.push(...leaf.columns)
       else if (ownExpressions(item).some(each => each.class === 'STAR' || isUnnest(each))) return undefined
-      else items.push([itemName(item), this.#termOf(item, own)])
+      else items.push([itemName(item), this.#termOf(item, withoutOuter)])
     }
     return items
   }

@@ -82,8 +82,9 @@ async function greatestOf(
 ): Promise<number | undefined> {
   const varies = (each: Expression): boolean =>
     each.class === 'WINDOW' || functions.isAggregate(each) || functions.isVolatile(each)
-  if (!limits.every(isConstant) || ownExpressions(limits).some(varies) || binder.callsUdf(limits))
-    return undefined
+  if (!limits.every(isConstant) || ownExpressions(limits).some(varies)) return undefined
+  // The planner's DuckDB never runs udfs.
+  if (binder.callsUdf(limits)) return undefined
   const sql = `SELECT ceil(greatest(*COLUMNS(*)))::INTEGER FROM (${await binder.print(select(limits))})`
   const rows = await binder.database.rows<[number | null]>(sql).catch(ignoreDuckError)
   return rows?.[0]?.[0] ?? undefined
@@ -98,7 +99,9 @@ async function greatestOf(
  */
 export async function pushRankBounds(query: Select, planning: PlannerContext): Promise<void> {
   const { from_table: from } = query
-  if (query.sample !== null || !expressionsIn(from).some(isRanking)) return
+  if (!expressionsIn(from).some(isRanking)) return
+  // A sample is drawn before WHERE, and would be drawn from fewer rows.
+  if (query.sample !== null) return
   const filters = [
     { condition: query.where_clause, from, leaves: filterableLeaves(from) },
     ...joinFilters(from),
@@ -127,7 +130,9 @@ function joinFilters(from: From): Filter[] {
 function filterableLeaves(from: From): From[] {
   if (from.sample !== null) return []
   if (from.type !== 'JOIN') return [from]
+  // Without a row, these joins would pair others differently.
   if (from.ref_type === 'ASOF' || from.ref_type === 'POSITIONAL') return []
+  // The right side of these joins gives no columns to test.
   const isSemi = from.join_type === 'SEMI' || from.join_type === 'ANTI'
   return (isSemi ? [from.left] : [from.left, from.right]).flatMap(filterableLeaves)
 }
@@ -140,17 +145,24 @@ async function pushDown(
 ): Promise<void> {
   const { binder, functions } = planning
   const leaf = await leafOf(value, from, planning)
-  if (leaf?.type !== 'SUBQUERY' || !leaves.includes(leaf) || leaf.column_name_alias.length > 0) return
+  if (leaf?.type !== 'SUBQUERY' || !leaves.includes(leaf)) return
+  // In `(…) AS d(a, r)`, the name says nothing of the item.
+  if (leaf.column_name_alias.length > 0) return
   const inner = leaf.subquery.node
-  if (inner.type !== 'SELECT_NODE' || inner.modifiers.some(({ type }) => type !== 'ORDER_MODIFIER')) return
+  if (inner.type !== 'SELECT_NODE') return
+  // LIMIT and DISTINCT ON would choose among fewer rows.
+  if (inner.modifiers.some(({ type }) => type !== 'ORDER_MODIFIER')) return
   const item = await itemNamed(nameParts(value).at(-1)!, inner, planning)
-  if (item === undefined || expressionsIn(item).some(each => functions.isVolatile(each))) return
+  if (item === undefined) return
+  // The copy of the item in QUALIFY could have another value.
+  if (expressionsIn(item).some(each => functions.isVolatile(each))) return
   if (isRanking(item)) {
     const bound = { ...(await binder.expression(`0 <= ${max}`)), left: { ...copied(item), alias: '' } }
     const qualify = inner.qualify ? operation('CONJUNCTION_AND', [...conjuncts(inner.qualify), bound]) : bound
     // DuckDB refuses QUALIFY beside GROUP BY ALL.
     if (await binder.binds({ ...inner, qualify })) inner.qualify = qualify
   } else if (functions.isLinear(inner)) {
+    // It has no groups or windows, so dropping a row below it changes no other.
     const { from_table: below } = inner
     await pushDown({ value: item, max }, { from: below, leaves: filterableLeaves(below) }, planning)
   }
@@ -183,9 +195,12 @@ async function itemNamed(
   // DuckDB renames a second `r` to `r_1`, which may be the name of a later column.
   const mayCollide = (other: string): boolean => folded(name).startsWith(other)
   const repeated = names.filter((each, at) => names.indexOf(each) < at)
-  if (repeated.some(mayCollide) || ownExpressions(query.select_list).some(isUnnest)) return undefined
+  if (repeated.some(mayCollide)) return undefined
+  // `unnest` names columns after the fields of a struct.
+  if (ownExpressions(query.select_list).some(isUnnest)) return undefined
   const item = query.select_list.find(each => folded(itemName(each)) === folded(name))
   if (item !== undefined) return item
+  // Otherwise it must come from the only star, and that must pass it on unchanged.
   const [only, other] = ownExpressions(query.select_list).filter(each => each.class === 'STAR')
   if (only === undefined || other !== undefined) return undefined
   if (only.columns || only.replace_list.length > 0 || only.rename_list.length > 0) return undefined

@@ -27,7 +27,24 @@ import {
   tieBreaker,
 } from './sampled-ranges.ts'
 
-/** A query's DISTINCT, ORDER BY and LIMIT. Each task applies them partially, and one task merges a small remainder. */
+/**
+ * Plans the result modifiers: DISTINCT, ORDER BY and LIMIT. Each task applies them to its rows, and one task merges a small
+ * remainder. A large one is shuffled: by hash for DISTINCT, and by ranges for ORDER BY.
+ *
+ *   SELECT id FROM t ORDER BY ts LIMIT 10 OFFSET 5
+ *
+ *   each task: SELECT id, ts AS o0 FROM t ORDER BY o0 LIMIT 15
+ *   merge:     SELECT id FROM partial ORDER BY o0 LIMIT 10 OFFSET 5
+ *
+ *   SELECT id FROM t ORDER BY ts
+ *
+ *   shuffled by sampled ranges of o0: SELECT id, ts AS o0 FROM t
+ *   each task, in the ranges' order:  SELECT id FROM range ORDER BY o0
+ *
+ * A weight is the estimated size of rows in memory.
+ */
+
+/** A query's DISTINCT, ORDER BY and LIMIT. */
 export interface ResultModifiers {
   columns: TypedColumn[]
   /** ORDER BY and DISTINCT ON expressions that are not in the result. They are appended as extra columns. */
@@ -59,22 +76,27 @@ export async function resultModifiersOf(query: Query, binder: Binder): Promise<R
   }
   for (const modifier of query.modifiers) {
     if (modifier.type === 'DISTINCT_MODIFIER') {
-      modifiers.distinctOn = modifier.distinct_on_targets.map(key => placeOf(key, query, named, modifiers))
+      modifiers.distinctOn = modifier.distinct_on_targets.map(key =>
+        keyPosition(key, query, named, modifiers),
+      )
       modifiers.isDistinct = modifiers.distinctOn.length === 0
     } else if (modifier.type === 'ORDER_MODIFIER') {
       const { orders } = modifier
       modifiers.orders = isOrderByAll(orders)
         ? named.map((_, position) => ({ position, direction: directionOf(orders[0]!) }))
         : orders.map(order => ({
-            position: placeOf(order.expression, query, named, modifiers),
+            position: keyPosition(order.expression, query, named, modifiers),
             direction: directionOf(order),
           }))
     } else if (modifier.type === 'LIMIT_MODIFIER') {
-      modifiers.limit = await amountOf(modifier.limit, binder)
-      modifiers.offset = (await amountOf(modifier.offset, binder)) ?? 0n
+      modifiers.limit = await limitValueOf(modifier.limit, binder)
+      modifiers.offset = (await limitValueOf(modifier.offset, binder)) ?? 0n
       // Each task keeps LIMIT plus OFFSET rows. No table has so many that this sum overflows.
       if ((modifiers.limit ?? 0n) + modifiers.offset > LIMIT_MAX) modifiers.limit = undefined
-    } else throw new NotDistributable('its LIMIT is a percentage')
+    } else {
+      // No task knows the total that the percentage refers to.
+      throw new NotDistributable('its LIMIT is a percentage')
+    }
   }
   return modifiers
 }
@@ -102,7 +124,8 @@ export function outputPosition(term: Expression, columns: readonly TypedColumn[]
   return first
 }
 
-function placeOf(
+/** The column that a key of ORDER BY or DISTINCT ON means. It adds a hidden one if necessary. @throws NotDistributable */
+function keyPosition(
   expression: Expression,
   query: Query,
   named: readonly TypedColumn[],
@@ -113,21 +136,25 @@ function placeOf(
   if (position !== undefined) return position
   const isSame = (item: Expression): boolean => signature({ ...item, alias: '' }) === signature(expression)
   const same = items.findIndex(isSame)
+  // After a star, the position of an item is not that of its column.
   if (same >= 0 && items.length === named.length) return same
   if (hidden.some(isSame)) return named.length + hidden.findIndex(isSame)
-  const isOdd = ownExpressions(expression).some(
+  const isStarOrPosition = ownExpressions(expression).some(
     each => each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE',
   )
-  if (isDistinct || isOdd || items.length === 0)
+  const isSetOperation = items.length === 0
+  // A hidden column must be one item of a select list, and DISTINCT would compare it too.
+  if (isStarOrPosition || isSetOperation || isDistinct)
     throw new NotDistributable('it is ordered by what is not in its result')
   return named.length + hidden.push({ ...expression, alias: `__o${hidden.length}` }) - 1
 }
 
 /** The value of a LIMIT or OFFSET. @throws NotDistributable */
-export async function amountOf(amount: Expression | null, binder: Binder): Promise<bigint | undefined> {
+export async function limitValueOf(amount: Expression | null, binder: Binder): Promise<bigint | undefined> {
   if (amount === null) return undefined
   const position = positionOf(amount)
   if (position !== undefined) return BigInt(position + 1)
+  // The planner's DuckDB evaluates it, and that has no rows and never runs udfs.
   if (ownExpressions(amount).some(each => each.class === 'SUBQUERY'))
     throw new NotDistributable('its LIMIT is a query')
   if (binder.callsUdf(amount)) throw new NotDistributable('its LIMIT calls a udf')
@@ -157,11 +184,13 @@ export async function planModifiers(
   const isBounded = limit !== undefined && !body.inputs.some(hasLongRows)
   if (body.parts === 1 && (isBounded || !exceedsTask(weight, planning)))
     return withModifiersPerTask(body, modifiers)
-  const each = { ...body, sql: partialText(renamed(body.sql, body.columns), body.columns, modifiers) }
-  if (isReducing && !isBounded) return await planDistinct(each, modifiers, planning)
+  const perTask = { ...body, sql: partialText(renamed(body.sql, body.columns), body.columns, modifiers) }
+  if (isReducing && !isBounded) return await planDistinct(perTask, modifiers, planning)
   const keys = orders.map(({ position, direction }) => ({ ...body.columns[position]!, direction }))
-  if (isReducing || keys.length === 0 || !keys.every(hasSortKey))
-    return merged(await runner.exchange(each, { by: 'nothing' }), modifiers)
+  const canDivideByRange = keys.length > 0 && keys.every(hasSortKey)
+  // A DISTINCT that gets here has a LIMIT, which bounds the rows to merge.
+  if (isReducing || !canDivideByRange)
+    return merged(await runner.exchange(perTask, { by: 'nothing' }), modifiers)
   const sorted = async (source: Step): Promise<Step> => {
     const key = sortKey(keys.map(term => ({ ...term, text: boundedTerm(term) })))
     // No tie breaker with LIMIT: a retried task may pick other tied rows, and each range must keep its row count.
@@ -184,8 +213,8 @@ export async function planModifiers(
   }
   const isShort = limit !== undefined && limit + offset <= planning.tuning.mergeRows
   const mayBeLarge = !isShort && isLargeSort(weight, Infinity, planning)
-  if (isScan && mayBeLarge && limit === undefined) return await sorted(each)
-  const parts = await runner.exchange(each, { by: mayBeLarge ? 'part' : 'nothing' })
+  if (isScan && mayBeLarge && limit === undefined) return await sorted(perTask)
+  const parts = await runner.exchange(perTask, { by: mayBeLarge ? 'part' : 'nothing' })
   // A top-N holds few rows at once, which is still too much if they are long.
   if (isShort && !hasLongRows({ relation: parts, columns: parts.columns })) return merged(parts, modifiers)
   const partsWeight = weightOf(parts, parts.columns)
@@ -194,7 +223,10 @@ export async function planModifiers(
   return await sorted(rescan(parts, 'the rows to sort', planning, false))
 }
 
-/** Counts the rows in each range of a sort, and gives each task its part of LIMIT and OFFSET. */
+/**
+ * Counts the rows in each range of a sort, and gives each task its part of LIMIT and OFFSET. With three ranges of 100
+ * rows, `LIMIT 120 OFFSET 150` becomes `LIMIT 0 OFFSET 100`, `LIMIT 50 OFFSET 50` and `LIMIT 70 OFFSET 0`.
+ */
 async function limited(
   sort: Step,
   { limit, offset }: ResultModifiers,
@@ -212,6 +244,7 @@ async function limited(
     },
     'row count',
   )
+  // A dry run has no counts.
   if (counts === undefined) return sort
   const limits: bigint[] = []
   const offsets: bigint[] = []
@@ -224,8 +257,8 @@ async function limited(
     limits.push((limit === undefined ? count : within(offset + limit)) - within(offset))
     before += count
   }
-  const own = (amounts: readonly bigint[]): string => `[${amounts.join(', ')}][${PART_NUMBER} + 1]`
-  return { ...sort, sql: `${sort.sql} LIMIT ${own(limits)} OFFSET ${own(offsets)}` }
+  const ofTask = (amounts: readonly bigint[]): string => `[${amounts.join(', ')}][${PART_NUMBER} + 1]`
+  return { ...sort, sql: `${sort.sql} LIMIT ${ofTask(limits)} OFFSET ${ofTask(offsets)}` }
 }
 
 /** Valid only if the step has one task, or is range-partitioned in the ORDER BY order. */
@@ -241,18 +274,29 @@ function isLargeSort(weight: number, rows: number, planning: PlannerContext): bo
   )
 }
 
-/** DISTINCT [ON] whose result may be large: deduplicates per task, shuffles by the keys, and deduplicates again. */
-async function planDistinct(each: Step, modifiers: ResultModifiers, planning: PlannerContext): Promise<Step> {
-  const { columns } = each
+/**
+ * DISTINCT [ON] whose result may be large.
+ *
+ *   SELECT DISTINCT k FROM t
+ *
+ *   each task, shuffled by k: SELECT DISTINCT k FROM t
+ *   each task, or the merge:  SELECT DISTINCT k FROM bucket
+ */
+async function planDistinct(
+  perTask: Step,
+  modifiers: ResultModifiers,
+  planning: PlannerContext,
+): Promise<Step> {
+  const { columns } = perTask
   const { isDistinct, distinctOn, orders } = modifiers
   const keys = isDistinct ? columns : distinctOn.map(position => columns[position]!)
-  const buckets = bucketsFor(each.parts, weightOfAll(each.inputs), planning)
+  const buckets = bucketsFor(perTask.parts, weightOfAll(perTask.inputs), planning)
   // Without ORDER BY, DISTINCT ON takes the first row in file order, which unpartitioned small outputs would disturb.
   const cut = hashCut(keys.map(keyText), buckets, planning, isDistinct || orders.length > 0)
-  const relation = await planning.runner.exchange(each, cut)
+  const relation = await planning.runner.exchange(perTask, cut)
   if (fitsOneMerge(relation, planning)) return merged(relation, modifiers)
   const step = {
-    ...byKey([{ view: { name: ROWS, columns }, relation }], each.parts, planning),
+    ...byKey([{ view: { name: ROWS, columns }, relation }], perTask.parts, planning),
     what: isDistinct ? 'DISTINCT' : 'DISTINCT ON',
     sql: partialText(ROWS, columns, modifiers),
     columns,

@@ -19,6 +19,14 @@ import { lengthText, rowBytesText } from './keys/row-bytes.ts'
 /**
  * Range partitioning with sampled bounds. The key is a byte-comparable BLOB, so one comparison covers all types,
  * directions and NULL orders. The sample affects only the balance, never the result.
+ *
+ *   FROM t ORDER BY ts DESC
+ *
+ *   key:    create_sort_key(ts, 'DESC NULLS LAST')
+ *   sample: SELECT hex(key) FROM t WHERE hash(row number) % stride < the size of the row
+ *   task n: the rows with bounds[n - 1] <= key < bounds[n], where the bounds divide the sample evenly
+ *
+ * A weight is the estimated size of rows in memory.
  */
 
 /** The sample size: `perTask` keys for each task, at least `min`, and roughly at most `max`. */
@@ -137,7 +145,8 @@ export function tieBreaker(columns: readonly TypedColumn[]): string {
 }
 
 /**
- * Samples rows with probability proportional to size, so each represents the same weight. It is deterministic.
+ * Samples rows with probability proportional to size, so each represents the same weight. It is deterministic. For 2,000
+ * of the rows in 200 MB, the stride is 100 kB: a row of 100 bytes has a chance of 1 in 1,000, and stands for 100 kB.
  * @throws NotDistributable for column types that cannot be shuffled
  */
 export async function sampleOf(
@@ -158,6 +167,7 @@ export async function sampleOf(
     sampled = await runSample(source, key, Math.ceil(strideBytes), options, planning)
   }
   if (sampled === undefined) {
+    // A dry run needs only enough distinct keys to plan its ranges.
     const placeholders = Array.from({ length: RANGES_MAX }, (_, at) => String(at).padStart(4, '0'))
     sampled = placeholders.map(each => ({ key: each, group: each, shown: null, bytes: 0 }))
     return { source, key, sampled, weight: estimated, groupWeight: 0 }
@@ -202,12 +212,13 @@ function thinned(scan: Step): { step: Step; fraction: number } | undefined {
   const all = table.splits.flat()
   const stride = Math.min(PRETEST.stride, all.length / PRETEST.splitsMin)
   let picked = 0
-  const splits = table.splits.map(own =>
-    evenSplits(own, Math.ceil(own.length / stride)).map(
+  const splits = table.splits.map(ofTask =>
+    evenSplits(ofTask, Math.ceil(ofTask.length / stride)).map(
       run => run[Math.floor(run.length * ((++picked * GOLDEN_RATIO) % 1))]!,
     ),
   )
   const fraction = bytesOfSplits(splits.flat()) / bytesOfSplits(all)
+  // The fraction of an empty table is NaN.
   if (!(fraction <= 1 / 2)) return undefined
   // The weight of a scan is estimated from its relation.
   const input = { ...table, relation: { ...table.relation, splits: splits.flat() }, splits }
@@ -293,8 +304,9 @@ export function withFrequentKeysSplit(sample: Sample, planning: PlannerContext):
   const even = new Set(boundsOf(sample, planning))
   const added: string[] = []
   for (const [at, [frequent, { length }]] of groups.entries()) {
+    if (length < Math.max(2, FREQUENT_RANGES * perRange)) continue
     // A truncated key may represent several keys.
-    if (length < Math.max(2, FREQUENT_RANGES * perRange) || frequent.length >= 2 * KEY_BYTES_MAX) continue
+    if (frequent.length >= 2 * KEY_BYTES_MAX) continue
     const next = groups[at + 1]?.[0] ?? frequent
     for (const bound of even) if (bound > (groups[at - 1]?.[0] ?? '') && bound <= next) even.delete(bound)
     const ranges = Math.round(length / perRange)

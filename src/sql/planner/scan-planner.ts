@@ -44,6 +44,11 @@ export function titleOf({ table }: TableOccurrence): string {
 /**
  * Plans data-local scans with predicate pushdown, projection pushdown and semi-join reduction. A prescan runs such a
  * scan as a separate step. A reducer is a small table whose join keys filter a larger one.
+ *
+ *   SELECT o.total FROM orders o JOIN users u ON u.id = o.user_id WHERE o.total > 9 AND u.country = 'NO'
+ *
+ *   prescan: SELECT user_id, total FROM orders WHERE total > 9 AND user_id IN (SELECT id FROM users WHERE country = 'NO')
+ *   then the same query, with that result in place of orders
  */
 export class ScanPlanner {
   readonly #analysis: QueryAnalysis
@@ -61,6 +66,7 @@ export class ScanPlanner {
       const { relation } = occurrence
       if (relation.kind !== 'stored') continue
       const { constants } = relation.scan
+      // The planner's DuckDB evaluates them, and it never runs udfs.
       const conditions = occurrence.conditions.filter(
         ({ own }) =>
           !this.#planning.binder.callsUdf(own) &&
@@ -77,18 +83,24 @@ export class ScanPlanner {
     }
   }
 
-  /** Whether a prescan is cheaper than `readers` tasks that each read the whole table. */
+  /**
+   * Whether a prescan is cheaper than `readers` tasks that each read the whole table. For 10 MiB and 8 readers it spares
+   * up to 70 MiB. If its 3 tasks each read a reducer of 4 MiB, 58 MiB remain, which exceeds the 16 MiB that a step costs.
+   */
   isWorthPrescan(occurrence: TableOccurrence, readers: number): boolean {
     const { relation, conditions } = occurrence
     const isText = relation.kind === 'stored' && relation.columnFractions === undefined
     const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
     const { catalog, tuning, workers } = this.#planning
-    if (sparedBytes < tuning.wholeBytes || catalog.filtered.has(occurrence.name)) return false
+    const isAlreadyFiltered = catalog.filtered.has(occurrence.name)
+    if (sparedBytes < tuning.wholeBytes || isAlreadyFiltered) return false
+    // The readers then need not parse text, or get fewer rows.
     if (isText || conditions.length > 0 || catalog.deduplicated.has(occurrence.name)) return true
     const reducers = this.reducingTablesOf(occurrence)
     if (reducers.length === 0) return false
     const weight = weightOfAll([occurrence])
     const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
+    // The reducers' own bytes count only where several tasks on one machine could just as well read the whole table.
     if (isLarge || readers === 1 || workers.overNetwork === true) return true
     // Each prescan task reads the reducers in full, and the table's readers read them again.
     const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
@@ -172,8 +184,8 @@ export class ScanPlanner {
     if (this.#analysis.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
     const rest = new NeededColumns(this.#analysis.query, conjuncts).of(table, relation)
-    const isWorthPrescan = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
-    return isWorthPrescan && rest.every(each => columns.includes(each)) ? rest : columns
+    const halvesBytes = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
+    return halvesBytes && rest.every(each => columns.includes(each)) ? rest : columns
   }
 
   /** Finds small, probably selective tables in which a column of this table must have a match. */
@@ -201,7 +213,10 @@ export class ScanPlanner {
     return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
   }
 
-  /** Reducers are broadcast to all scan tasks, and may turn out to filter nothing. */
+  /**
+   * Reducers are broadcast to all scan tasks, and may turn out to filter nothing. To filter 160 MB, one may always cause
+   * 10 MB of traffic, and up to 80 MB if the network budget has that much left after all tables have moved once.
+   */
   #isAffordable(reducer: TableOccurrence, target: TableOccurrence): boolean {
     const { workers, budgetBytes } = this.#planning
     if (workers.overNetwork !== true) return true

@@ -6,6 +6,14 @@ import { column, columnPath, nameParts } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
 import { isMethodCall, withoutMethodCalls } from '../parser/method-calls.ts'
 
+/**
+ * Resolves names and expressions to the table that they come from, where that is certain.
+ *
+ *   SELECT … FROM (SELECT price * 2 AS p FROM t) d WHERE d.p + 1 > 9
+ *
+ *   `d.p + 1` is the term `price * 2 + 1` of t
+ */
+
 /** One reference to a table in a query. */
 export interface TableOccurrence extends View {
   table: BaseTable
@@ -14,7 +22,7 @@ export interface TableOccurrence extends View {
   conditions: { conjunct: Expression; own: Expression }[]
 }
 
-/** The table column that a value comes from, unchanged or null-supplied. */
+/** The table column that a value comes from, unchanged or replaced by the NULL of an outer join. */
 export interface ColumnOrigin {
   occurrence: TableOccurrence
   column: TypedColumn
@@ -74,10 +82,10 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
   const isQualified = second !== undefined && leaves.some(leaf => leaf.alias === first)
   const name = isQualified ? second : first
   const fields = names.slice(isQualified ? 2 : 1)
-  const having = leaves.filter(leaf => leaf.columns.has(name) && (!isQualified || leaf.alias === first))
+  const owners = leaves.filter(leaf => leaf.columns.has(name) && (!isQualified || leaf.alias === first))
   const isMerged = !isQualified && merged.has(first)
-  if (isMerged || having.length > 0) {
-    const term = isMerged ? merged.get(first) : having.length === 1 ? having[0]!.columns.get(name) : undefined
+  if (isMerged || owners.length > 0) {
+    const term = isMerged ? merged.get(first) : owners.length === 1 ? owners[0]!.columns.get(name) : undefined
     if (fields.length === 0) return term
     if (!isOrigin(term) || term.column.type.kind !== 'struct') return undefined
     return {
@@ -85,6 +93,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
       own: columnPath([term.column.name, ...fields]),
     }
   }
+  // An alias, a whole row or an unknown column of this scope would shadow the outer one.
   const mayBeHere =
     scope.aliases?.has(first) === true ||
     leaves.some(leaf => leaf.isOpen || leaf.alias === first || leaf.columns.has(first))
@@ -124,6 +133,7 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
   return { occurrence, own: { ...own, alias: '' } }
 }
 
+/** These depend on one row, and their names are columns. That excludes subqueries, windows, lambdas and stars. */
 const PLAIN_CLASSES = new Set([
   'COLUMN_REF',
   'CONSTANT',

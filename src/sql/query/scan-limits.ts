@@ -6,7 +6,7 @@ import { bareName, conjuncts, isOrderByAll, itemName, positionOf } from '../pars
 import { ifDistributable } from '../parser/not-distributable.ts'
 import { ownExpressions, type Expression, type Order, type Query, type Select } from '../parser/tree.ts'
 import type { QueryAnalysis } from '../planner/query-analysis.ts'
-import { amountOf, sortOrderOf } from '../planner/result-modifiers.ts'
+import { limitValueOf, sortOrderOf } from '../planner/result-modifiers.ts'
 import { isSameOrigin, originOf, type ColumnOrigin, type TableOccurrence } from '../planner/scope.ts'
 import type { ScanLimit } from '../planner/skipping/leading-zones.ts'
 
@@ -103,6 +103,6 @@ async function rowsOf(
   const last = modifiers.at(-1)
   if (last?.type !== 'LIMIT_MODIFIER' || ownExpressions(last).some(each => functions.isVolatile(each)))
     return undefined
-  const limit = await amountOf(last.limit, binder)
-  return limit === undefined ? undefined : Number(limit + ((await amountOf(last.offset, binder)) ?? 0n))
+  const limit = await limitValueOf(last.limit, binder)
+  return limit === undefined ? undefined : Number(limit + ((await limitValueOf(last.offset, binder)) ?? 0n))
 }

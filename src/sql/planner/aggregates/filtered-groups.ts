@@ -58,8 +58,11 @@ export async function planFilteredGroups(
   const { query, columns, grouping, placement } = aggregation
   const { binder, tuning } = planning
   const scan = groupedScanOf(placement)
-  // A window needs all groups, and a udf in WHERE would be called in every task.
-  if (scan === undefined || windowsOf(query).length > 0 || binder.callsUdf(query)) return undefined
+  if (scan === undefined) return undefined
+  // A window needs all groups.
+  if (windowsOf(query).length > 0) return undefined
+  // A udf in WHERE would be called in every task.
+  if (binder.callsUdf(query)) return undefined
   const readers = readersOf(scan, planning)
   if (readers === undefined) return undefined
   const keys = plainKeys(grouping.commonKeys, scope)
@@ -71,6 +74,7 @@ export async function planFilteredGroups(
   // A value would be counted once for each group of the first phase that a grouping set combines.
   const mayMerge = !keepsOrder && grouping.sets.length <= 1
   const spread = [keys, mayMerge ? values : []].find(mayBeMany)
+  // The footers rule out enough groups, so no sample is needed.
   if (spread === undefined) return undefined
   const filtered = filteredBy(spread, scan, readers, planning)
   const phases =
@@ -101,9 +105,12 @@ function readersOf(scan: GroupedScan, planning: PlannerContext): Readers | undef
     return parts < 2
       ? undefined
       : { peers: peersHolding(new Map(), parts, workers), tasks: parts, keptMin: 0 }
-  if (tuning.groupsByFilter === false || tuning.parts !== undefined || !isWorthSample(scan)) return undefined
+  if (tuning.groupsByFilter === false || !isWorthSample(scan)) return undefined
+  // The holders decide the number of tasks below, which the caller has fixed.
+  if (tuning.parts !== undefined) return undefined
   const holders = new Map([...workers].filter(([peer]) => holdsAll(peer, relation)))
   const atOnce = Math.min(countOf(holders), parts)
+  // Each task would have to fetch rows, only to drop most of them.
   if (atOnce === 0) return undefined
   // The groups of a task must fit into its memory, even if that takes several rounds of scans.
   const rounds = Math.ceil(bucketsFor(atOnce, weightOf(relation, columns), planning) / atOnce)
@@ -114,7 +121,8 @@ function readersOf(scan: GroupedScan, planning: PlannerContext): Readers | undef
     keptToBreakEven(amount, { atOnce, rounds }, parts, planning),
     tuning.mergeRows / amount.rows,
   )
-  if (tasks < 2 || keptMin > 1) return undefined
+  const neverPays = keptMin > 1
+  if (tasks < 2 || neverPays) return undefined
   return { peers: peersHolding(new Map(), tasks, holders), tasks, keptMin }
 }
 
@@ -129,7 +137,7 @@ function plainKeys(expressions: readonly Expression[], scope: Scope): PlainKey[]
   })
 }
 
-/** The column that is the only argument of all DISTINCT aggregates. */
+/** The column that is the only argument of all DISTINCT aggregates. A hash of it would scatter the values of another. */
 function distinctValueOf(
   { query }: Aggregation,
   scope: Scope,

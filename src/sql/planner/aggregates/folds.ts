@@ -1,7 +1,12 @@
 import { argumentsOf, calledName, isCall, withArguments } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
 
-/** A fold merges partial states that no DuckDB aggregate can merge. Its result is a state, and can be folded again. */
+/**
+ * A fold merges partial states that no DuckDB aggregate can merge. Its result is a state, and can be folded again.
+ *
+ *   each task: SELECT k, {n: count(x), x: avg(x), xx: var_pop(x) * count(x)} AS state FROM t GROUP BY k
+ *   merge:     SELECT k, list_reduce(list(state), lambda a, b: {n: a.n + b.n, …}) FROM partial GROUP BY k
+ */
 
 /**
  * @param state A group's partial state, or NULL for empty input.

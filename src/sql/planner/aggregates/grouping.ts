@@ -6,7 +6,10 @@ import type { PlannerContext } from '../planner-context.ts'
 import { originOf, type Scope } from '../scope.ts'
 import { isMethodCall } from '../../parser/method-calls.ts'
 
-/** The grouping keys of a SELECT, with ordinals, aliases and ALL resolved to expressions over its FROM. */
+/**
+ * The grouping keys of a SELECT, with ordinals, aliases and ALL resolved to expressions over its FROM. In
+ * `SELECT a + 1 AS k, sum(x) FROM t`, each of `GROUP BY 1`, `GROUP BY k` and `GROUP BY ALL` has the key `a + 1`.
+ */
 export class Grouping {
   readonly keys: Expression[]
   /** Indexes of keys. More than one for ROLLUP, CUBE and GROUPING SETS. */
@@ -32,19 +35,22 @@ export class Grouping {
       return
     }
     const plain = items.filter(item => functions.aggregatesIn(item).length === 0)
+    // A window cannot be a key, and only binding tells whether a subquery uses the row, and so is one.
     if (ownExpressions(plain).some(each => each.class === 'SUBQUERY' || each.class === 'WINDOW'))
       throw new NotDistributable('it has GROUP BY ALL beside a subquery or a window')
     this.keys = plain.filter(item => !isConstant(item))
     this.sets = this.keys.length === 0 ? [] : [[...this.keys.keys()]]
+    // With neither a key nor an aggregate, the tasks would have no column to return.
     if (this.keys.length === 0 && plain.length === items.length)
       throw new NotDistributable('it groups by constants')
   }
 
   /** @throws NotDistributable */
   static async of(query: Select, scope: Scope, planning: PlannerContext): Promise<Grouping> {
-    const isOdd = (each: Expression): boolean =>
+    // Only binding tells which columns these stand for.
+    const isStarOrPosition = (each: Expression): boolean =>
       each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'
-    if (ownExpressions([query.select_list, query.group_expressions, query.having]).some(isOdd))
+    if (ownExpressions([query.select_list, query.group_expressions, query.having]).some(isStarOrPosition))
       throw new NotDistributable('it has * or COLUMNS beside aggregates')
     const columns = scope.leaves.some(({ isOpen }) => isOpen)
       ? (await planning.binder.describe(select([star()], query.from_table))).map(({ name }) => folded(name))
@@ -57,13 +63,18 @@ export class Grouping {
     return this.keys.filter((_, index) => this.sets.every(set => set.includes(index)))
   }
 
-  /** Inlines select aliases, unless an input column has the same name. */
+  /**
+   * Inlines select aliases, unless an input column has the same name.
+   * @param open The items that are being inlined.
+   * @throws NotDistributable
+   */
   withoutAliases<Tree>(tree: Tree, open: readonly Expression[] = []): Tree {
     return rewritten(tree, each => {
       if (each.class === 'LAMBDA') return each
       const name = folded(bareName(each) ?? '')
       const item = this.#columns.has(name) ? undefined : this.aliased(each)
       if (item === undefined) return undefined
+      // The alias refers to itself, or a table has its name.
       if (open.includes(item) || this.#scope.leaves.some(({ alias }) => alias === name))
         throw new NotDistributable(`${name} may mean two things`)
       return this.withoutAliases(item, [...open, item])

@@ -16,7 +16,14 @@ import { evenRuns } from '../steps/scan-assignment.ts'
 import { allOf, hashOf, type Step, type View } from '../steps/step.ts'
 import type { AggregationPhases } from './phases.ts'
 
-/** Samples the keys of a GROUP BY, to find out how much partial aggregation would reduce its rows. */
+/**
+ * Samples the keys of a GROUP BY, to find out how much partial aggregation would reduce its rows.
+ *
+ *   SELECT k, sum(x) FROM t GROUP BY k
+ *
+ *   one task: WITH t AS ((FROM group1 LIMIT 8192) UNION ALL … (FROM group8 LIMIT 8192))
+ *             SELECT count(*) FROM t HAVING count(DISTINCT hash(k)) / count(*) >= 0.99
+ */
 
 /** For a smaller table, the sample would cost much of what it can save. */
 const TABLE_ROWS_MIN = 2_000_000
@@ -34,7 +41,7 @@ export interface GroupedScan extends View, Pick<Placement, 'what' | 'parts'> {
   relation: StoredTable
 }
 
-/** Undefined if the rows come from a join or an earlier step, or are long. */
+/** Undefined if the rows come from a join or an earlier step, or are long, so that the sample would exceed 128 MiB. */
 export function groupedScanOf({ how, what, parts, inputs }: Placement): GroupedScan | undefined {
   const [input, joined] = inputs
   if (how !== 'in place' || input === undefined || joined !== undefined) return undefined
@@ -63,7 +70,7 @@ export function valuesMaxOf(table: StoredTable, columns: readonly TypedColumn[])
   return columns.reduce((product, column) => product * valuesMax(table, column), 1)
 }
 
-/** Estimates how many values a column can have, from its stored bits per row and its range. */
+/** Estimates how many values a column can have, from its stored bits per row and its range: 4 bits allow 16. */
 function valuesMax(table: StoredTable, column: TypedColumn): number {
   const { splits } = table
   const bits = (8 * readFractionOf(table, [column]) * bytesOfSplits(splits)) / rowsOf(splits)
@@ -85,7 +92,8 @@ export async function hasUniqueKeys(
 ): Promise<boolean> {
   const sql = await planning.binder.print(first)
   return await holdsOfSample(scan, planning, growth => {
-    // The fraction of repeats grows in proportion to the rows, as in the birthday problem.
+    // The fraction of repeats grows in proportion to the rows, as in the birthday problem. If 4 tasks each have 20 times the
+    // rows of the sample, it may have min(1/4 / 20, 1/16 / 4) = 1.25 % of repeats.
     const repeatsMax = Math.min(FRACTION_MAX.repeats / growth, FRACTION_MAX.oneKey / scan.parts)
     return (
       `SELECT count(*) FROM (${sql}) HAVING count(*) >= ${SAMPLE.keptMin} ` +
@@ -113,7 +121,8 @@ export async function hasManyGroups(
   const groups =
     `SELECT any_value(${hashOf(spread)} % ${tasks}) AS task, count(*) AS n FROM (${sql}) ` +
     `GROUP BY hash(${names.join(', ')})`
-  // Chao's estimator: the groups that occur once and twice give a lower bound of those that were not seen.
+  // Chao's estimator: the groups that occur once and twice give a lower bound of those that were not seen. With 50,000
+  // seen, 40,000 once and 8,000 twice, that is 100,000. Six times the rows then have 50,000 + 100,000 (1 - e^-2) = 136,000.
   const counts =
     `SELECT count(*) AS seen, count_if(n = 1)::DOUBLE AS once, once * once / (2 * count_if(n = 2) + 2) AS unseen, ` +
     `list_max(map_values(histogram(task))) AS fullest FROM (${groups})`

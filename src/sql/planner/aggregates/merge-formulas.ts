@@ -6,6 +6,11 @@ import { DISTINCT_COUNT } from './sketches.ts'
 /**
  * Decomposable aggregates, over the arguments x and y. In each formula, the partial phase computes the arguments and
  * filters of the outer aggregates, and the final phase the rest. All ignore rows in which x is NULL.
+ *
+ *   geomean(x) has the formula exp(sum(sum(ln(x))) / sum(count(x)))
+ *
+ *   each task: SELECT sum(ln(x)) AS a0, count(x) AS a1 FROM t
+ *   merge:     SELECT exp(sum(a0) / sum(a1)) FROM partial
  */
 
 const COUNT = 'sum(count(x))'
@@ -62,8 +67,10 @@ export function meanOf(sum: string, count: string): string {
 export function formulaOf(aggregate: FunctionCall): string | undefined {
   const { function_name: name, order_bys: order, distinct } = aggregate
   const arity = argumentsOf(aggregate).length
+  // No formula carries an order from one phase to the next.
+  if (order.orders.length > 0) return undefined
   // The parts of a formula would each have their own distinct values, not the distinct pairs.
-  if (order.orders.length > 0 || (distinct && arity > 1)) return undefined
+  if (distinct && arity > 1) return undefined
   return FORMULAS[arity]?.[name]
 }
 

@@ -2,7 +2,7 @@ import { column } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
 import { isConstant, type Grouping } from './grouping.ts'
 
-/** Expressions that the first phase computes, each once. */
+/** The columns that the tasks of an aggregation compute for its merge. Equal expressions share one, such as `__a0`. */
 export class PartialColumns {
   readonly items: Expression[] = []
   readonly #names = new Map<string, string>()

@@ -32,7 +32,7 @@ import { isMethodCall } from '../../parser/method-calls.ts'
 
 type Formulas = ReadonlyMap<string | undefined, Expression>
 
-/** How a mode restates the query's expressions over the columns of the first phase. */
+/** How one way of splitting an aggregation restates the query's expressions over the columns of the first phase. */
 export interface Merging {
   aggregate(call: FunctionCall): Expression
   /** Undefined leaves the expression to the common rules. */
@@ -42,6 +42,11 @@ export interface Merging {
 /**
  * Builds the phases of one aggregation. The second comes first, because it collects the columns that the first must
  * compute. The methods throw NotDistributable.
+ *
+ *   SELECT k, max(x) - min(x), count(DISTINCT u) FROM t GROUP BY k
+ *
+ *   first, in each task: SELECT k AS __g0, u AS __d0, max(x) AS __a0, min(x) AS __a1 FROM t GROUP BY 1, 2
+ *   second, the merge:   SELECT __g0, max(__a0) - min(__a1), count(DISTINCT __d0) FROM first GROUP BY __g0
  */
 export class PhaseBuilder {
   readonly grouping: Grouping
@@ -82,6 +87,8 @@ export class PhaseBuilder {
       .every(each => !each.distinct || formulas.has(formulaOf(each)))
     for (const key of grouping.keys) this.keys.add(key)
     const hasKeyTwice = this.keys.items.length < grouping.keys.length
+    // The sets refer to keys by position, which a shared column would shift. A constant is never replaced by its column,
+    // so it would not become NULL in the sets that lack it.
     if (grouping.sets.length > 1 && (hasKeyTwice || grouping.keys.some(isConstant)))
       throw new NotDistributable('its grouping sets have a key twice, or a constant')
   }
@@ -94,6 +101,7 @@ export class PhaseBuilder {
   second(merging: Merging): Select {
     const { select_list: items, having, qualify } = this.#query
     const results = this.#overGroups(this.grouping.withoutAliases({ items, having, qualify }), merging, true)
+    // The first phase would have no column.
     if (this.#byRow.length + this.#partials.items.length === 0)
       throw new NotDistributable('it aggregates nothing but constants')
     const { keys, sets } = this.grouping
@@ -134,6 +142,7 @@ export class PhaseBuilder {
         ...withArguments(aggregate, [column(this.values.add(distinctValue(aggregate)))]),
         filter: null,
       }
+    // A constant gives the first phase no key to group by.
     if (argumentsOf(aggregate).every(isConstant)) throw needsAllRows(aggregate)
     return this.values.addOperands(aggregate)
   }
@@ -190,6 +199,7 @@ export class PhaseBuilder {
   #overGroups<Tree>(tree: Tree, merging: Merging, mayBeAlias: boolean): Tree {
     return rewritten(tree, each => {
       if (each.class === 'FUNCTION' && this.#functions.isAggregate(each)) {
+        // The formulas would miss the argument of `x.sum()`, and give a value where EXPORT_STATE wants a state.
         if (isMethodCall(each) || each.export_state)
           throw new NotDistributable(`of the way it calls ${each.function_name}()`)
         return merging.aggregate(withFieldNames(each))
@@ -198,6 +208,7 @@ export class PhaseBuilder {
       if (merged !== undefined) return merged
       const key = isConstant(each) ? undefined : this.keys.find(each)
       if (key !== undefined) return column(key)
+      // A lambda stays as it is, since its parameters may shadow keys. An aggregate in it would then see partial groups.
       if (each.class === 'LAMBDA' && this.#functions.aggregatesIn(each).length > 0)
         throw new NotDistributable('a lambda has an aggregate')
       if (each.class === 'LAMBDA') return each

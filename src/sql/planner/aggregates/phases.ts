@@ -5,7 +5,10 @@ import { copyNumber, distinctSets, groupingOf } from './grouping-sets.ts'
 import type { Grouping } from './grouping.ts'
 import { PhaseBuilder, type Merging } from './phase-builder.ts'
 
-/** What the first phase gives. `sets` and `distinct groups` split a second phase over many partial results again. */
+/**
+ * What the first phase, which runs in each task, gives to the second, which merges. `sets` and `distinct groups` split a
+ * second phase over many partial results again.
+ */
 export type PartialMode = 'groups' | 'rows' | 'sets' | 'distinct groups'
 
 export interface AggregationPhases {
@@ -83,6 +86,7 @@ function byRows(builder: PhaseBuilder): Phases {
 async function bySets(builder: PhaseBuilder, { binder }: PlannerContext): Promise<Phases> {
   const { names } = builder.keys
   const { sets } = builder.grouping
+  // `grouping()` needs a key to tell the sets apart.
   if (names.length === 0) throw new NotDistributable('its grouping sets have no keys')
   builder.setKeys.add(groupingOf(names))
   const copy = copyNumber(names, sets)

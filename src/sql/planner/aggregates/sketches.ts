@@ -2,7 +2,14 @@ import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { union } from './folds.ts'
 
-/** Approximate aggregates. Each task sends a sketch of bounded size instead of its values. */
+/**
+ * Approximate aggregates. Each task sends a sketch of bounded size instead of its values.
+ *
+ *   SELECT approx_count_distinct(x) FROM t
+ *
+ *   each task: SELECT list(DISTINCT <the register and rank of hash(x)>) AS a0 FROM t
+ *   merge:     SELECT <the estimate for list_distinct(flatten(list(a0)))> FROM partial
+ */
 
 const REGISTER_BITS = 10
 const REGISTERS = 2 ** REGISTER_BITS
@@ -11,10 +18,10 @@ const REGISTERS = 2 ** REGISTER_BITS
  * DuckDB's HyperLogLog. The low bits of a value's hash choose a register, which keeps the greatest rank: the place of the lowest 1
  * among the other bits. A task sends the ranks that it has seen, as `64 * register + rank`: about twenty for a register at most.
  */
-export function ranksOf(x: string): string {
-  const rest = `((hash(${x}) >> ${REGISTER_BITS}) | (1::UBIGINT << ${64 - REGISTER_BITS}))`
-  const rank = `(hash(${x}) & ${REGISTERS - 1}) * 64 + bit_count(xor(${rest}, ${rest} - 1))`
-  return `list(DISTINCT CASE WHEN ${x} IS NOT NULL THEN (${rank})::USMALLINT END)`
+export function ranksOf(value: string): string {
+  const rest = `((hash(${value}) >> ${REGISTER_BITS}) | (1::UBIGINT << ${64 - REGISTER_BITS}))`
+  const rank = `(hash(${value}) & ${REGISTERS - 1}) * 64 + bit_count(xor(${rest}, ${rest} - 1))`
+  return `list(DISTINCT CASE WHEN ${value} IS NOT NULL THEN (${rank})::USMALLINT END)`
 }
 
 /** Ertl's estimator, as in DuckDB. Its series for the empty registers has converged after sixteen terms. */
@@ -51,9 +58,9 @@ const FEW_VALUES = 256
 const SHIFT = `(coalesce(${PART_NUMBER}, 0) * 0.618034::DOUBLE + 0.5) % 1`
 
 /** A task's values, or evenly spaced quantiles of them. They are too coarse for quantiles near 0 and 1. */
-export function pointsOf(x: string): string {
-  const spaced = `approx_quantile(${x}, list_transform(range(${POINTS}), lambda i: ((i + ${SHIFT}) / ${POINTS})::FLOAT))`
-  return `CASE WHEN count(${x}) <= ${POINTS} THEN min(${x}, ${POINTS}) ELSE ${spaced} END`
+export function pointsOf(value: string): string {
+  const spaced = `approx_quantile(${value}, list_transform(range(${POINTS}), lambda i: ((i + ${SHIFT}) / ${POINTS})::FLOAT))`
+  return `CASE WHEN count(${value}) <= ${POINTS} THEN min(${value}, ${POINTS}) ELSE ${spaced} END`
 }
 
 /** Takes points from each task in proportion to its `count` of values, and sorts them. */

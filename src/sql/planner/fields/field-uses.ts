@@ -52,6 +52,10 @@ const DUPLICATE_SUFFIX = /[_:]\d+$/
 /**
  * Follows nested values through a query by their names. It ignores scopes, so a name has the uses of all its namesakes.
  * An expression that it does not know uses its operands whole.
+ *
+ *   SELECT i.price FROM (SELECT unnest(items) AS i FROM t)
+ *
+ *   `items` and its elements are used in part, `items[].price` whole, and other fields not at all
  */
 export class FieldUses {
   readonly #uses = new Map<string, Use[]>()
@@ -69,7 +73,7 @@ export class FieldUses {
           node.class === 'STAR' && node.relation_name ? [node.relation_name] : callQualifiers(node),
           WHOLE,
         )
-        for (const [operand, own] of operandUses(node, use)) pending.set(operand, own)
+        for (const [operand, operandUse] of operandUses(node, use)) pending.set(operand, operandUse)
       } else if (isQuery(node) && node.type === 'SELECT_NODE' && !wholeRows.has(node)) {
         for (const item of node.select_list) pending.set(item, namedAs(itemName(item)))
       } else if (isFrom(node) && node.type === 'TABLE_FUNCTION' && !wholeRows.has(node)) {
@@ -133,6 +137,7 @@ function namedAs(name: string | undefined): Use {
 function operandUses(expression: Expression, use: Use): [Expression, Use][] {
   const [first, second, third] = argumentsOf(expression)
   if (first === undefined || third !== undefined || isMethodCall(expression)) return []
+  // `count(DISTINCT s)` compares all fields.
   if (isCall(expression) && expression.distinct) return []
   const name = folded(operationName(expression))
   const shapeOnly: Use = { path: [], target: [] }

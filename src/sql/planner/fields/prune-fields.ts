@@ -10,6 +10,11 @@ import { WholeRows } from './whole-rows.ts'
 /**
  * Nested column pruning: removes the struct fields that a query cannot observe from the types of its Parquet tables.
  * Estimates, scans and shuffles all follow from those types.
+ *
+ *   SELECT address.city FROM t
+ *
+ *   tasks run the same SQL, but read `address` as STRUCT(city VARCHAR), not as STRUCT(street VARCHAR, city VARCHAR)
+ *
  * @param schemas The columns with which the binder knows each table.
  */
 export async function pruneFields(
@@ -23,7 +28,9 @@ export async function pruneFields(
   const uses = new FieldUses(query, wholeRows)
   for (const [table, references] of Map.groupBy(tablesIn(query), each => each.table_name)) {
     const relation = relations.get(table)
-    if (relation?.kind !== 'stored' || references.some(each => wholeRows.has(each))) continue
+    if (relation?.kind !== 'stored') continue
+    // A star or a position may use a column without naming it.
+    if (references.some(each => wholeRows.has(each))) continue
     const { pruning } = relation
     if (pruning === undefined) continue
     const pruned = (column: TypedColumn): TypedColumn => {
@@ -45,7 +52,7 @@ function usedType(type: DataType, path: FieldPath, usageAt: (path: FieldPath) =>
   const pathOf = ({ name }: TypedColumn): FieldPath => [...path, folded(name)]
   const used = type.fields.filter(field => usageAt(pathOf(field)) !== 'none')
   // Any one leaf tells where the struct is NULL, and how long the lists around it are.
-  const kept = used.length > 0 ? used : type.fields.toSorted((a, b) => costOf(a) - costOf(b)).slice(0, 1)
+  const kept = used.length > 0 ? used : type.fields.toSorted((a, b) => sizeRank(a) - sizeRank(b)).slice(0, 1)
   return {
     ...type,
     fields: kept.map(field => ({ ...field, type: usedType(field.type, pathOf(field), usageAt) })),
@@ -53,6 +60,6 @@ function usedType(type: DataType, path: FieldPath, usageAt: (path: FieldPath) =>
 }
 
 /** Ranks fields by their probable size. */
-function costOf({ type }: TypedColumn): number {
+function sizeRank({ type }: TypedColumn): number {
   return Number(!isScalar(type)) + Number(containsKind(type, 'text', 'json', 'blob', 'list', 'map'))
 }

@@ -43,6 +43,7 @@ export async function nextJoinOf(
 ): Promise<NextJoin | undefined> {
   const parts = partsOfTables(occurrences, planning)
   const large = occurrences.filter(each => each !== result && isLargeInput(each, parts, planning))
+  // Small tables are broadcast, so their join needs no buckets.
   if (large.length === 0) return undefined
   const hashKeys = await HashKeys.of(links, planning.binder)
   const joins = rows.linear
@@ -50,12 +51,13 @@ export async function nextJoinOf(
       hashKeys.groupsOf(driving, follower => follower === result || large.includes(follower)),
     )
     .flatMap((group): NextJoin[] => {
-      const own = group.find(({ occurrence }) => occurrence === result)
+      const member = group.find(({ occurrence }) => occurrence === result)
       const partners = large.filter(table => group.some(({ occurrence }) => occurrence === table))
+      if (member === undefined || partners.length === 0) return []
       // A computed key may call a udf, for rows that a broadcast would never have joined.
-      if (partners.length === 0 || !own?.keys.every(({ column }) => column !== undefined)) return []
-      const tests = own.dropped.flatMap(key => key.isPresent ?? [])
-      return [{ keys: own.keys.map(({ text }) => text), tests, partners }]
+      if (member.keys.some(({ column }) => column === undefined)) return []
+      const tests = member.dropped.flatMap(key => key.isPresent ?? [])
+      return [{ keys: member.keys.map(({ text }) => text), tests, partners }]
     })
   return largest(joins, ({ partners }) => bytesOfAll(partners))
 }

@@ -11,6 +11,17 @@ import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
 import { forTry } from '../../parser/for-try.ts'
 
+/**
+ * Finds the keys by which the tables of a join can be shuffled together.
+ *
+ *   FROM a JOIN b ON a.x = b.y JOIN c ON b.y = c.code    (x is an INTEGER, y a BIGINT, and code a VARCHAR)
+ *
+ *   a by x::BIGINT, b by y::BIGINT, and c by TRY(code::BIGINT)
+ *
+ * Here a is the driving table, whose rows may be divided in any way. b and c follow it: a task needs only those of their
+ * rows that match its own.
+ */
+
 /** One side of an equality, as SQL over its table. */
 export interface HashKey {
   occurrence: TableOccurrence
@@ -80,11 +91,11 @@ export class HashKeys {
       (a, b) => followed(b).length - followed(a).length,
     )
     const proposals = tables.map((table, at) => {
-      const own = followed(table)
-      const others = tables.filter(other => own.every(key => followers.get(key)!.has(other)))
-      const joinGroup = this.#groupOf(driving, own, others, followers)
+      const proposed = followed(table)
+      const others = tables.filter(other => proposed.every(key => followers.get(key)!.has(other)))
+      const joinGroup = this.#groupOf(driving, proposed, others, followers)
       // In events → users (tenant, user) → teams (tenant, team), only the tenant is common, and it may have one value.
-      const isPartial = this.#widthOf([driving, ...tables.slice(0, at)], table) > own.length
+      const isPartial = this.#widthOf([driving, ...tables.slice(0, at)], table) > proposed.length
       return { joinGroup, isGood: !isPartial && outranks(table, joinGroup) }
     })
     const good = proposals.filter(({ isGood }) => isGood)
@@ -118,11 +129,11 @@ export class HashKeys {
       key => !dropped.includes(key) && others.every(other => followers.get(key)!.get(other)!.isStrict),
     )
     const members = others.map((occurrence): KeyedTable => {
-      const own = keys.map(key => followers.get(key)!.get(occurrence)!)
-      const strict = own.filter(({ isStrict }) => isStrict)
+      const counterparts = keys.map(key => followers.get(key)!.get(occurrence)!)
+      const strict = counterparts.filter(({ isStrict }) => isStrict)
       return {
         occurrence,
-        keys: own.map(({ key }) => key),
+        keys: counterparts.map(({ key }) => key),
         dropped: strict.map(({ key }) => key),
         unmatched: [],
       }
@@ -161,7 +172,7 @@ async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Pr
   const b = await typeOf(to, binder)
   const type = await comparedType(a, b, binder)
   if (type === undefined) return undefined
-  const keys = { from: await keyOf(from, a, type, binder), to: await keyOf(to, b, type, binder) }
+  const keys = { from: await hashKeyOf(from, a, type, binder), to: await hashKeyOf(to, b, type, binder) }
   // Where one side has no NULL, those of the other side match nothing.
   return {
     ...keys,
@@ -172,19 +183,24 @@ async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Pr
 /** The key of a table that is hashed alone, and so in the term's own type. @throws NotDistributable */
 export async function soleKeyOf(term: Term, binder: Binder): Promise<HashKey> {
   const type = await typeOf(term, binder)
-  return await keyOf(term, type, type, binder)
+  return await hashKeyOf(term, type, type, binder)
 }
 
 /** @throws NotDistributable */
-async function keyOf(term: Term, own: DataType, compared: DataType, binder: Binder): Promise<HashKey> {
+async function hashKeyOf(
+  term: Term,
+  termType: DataType,
+  compared: DataType,
+  binder: Binder,
+): Promise<HashKey> {
   const { occurrence } = term
-  const casts = [...new Set([own, compared, keyType(compared)].map(sqlName))]
+  const casts = [...new Set([termType, compared, keyType(compared)].map(sqlName))]
     .slice(1)
     .map(type => `::${type}`)
   if (isOrigin(term)) {
     const { column } = term
     const name = identifier(column.name)
-    const isWidened = isSameType(keyType(own), keyType(compared))
+    const isWidened = isSameType(keyType(termType), keyType(compared))
     return {
       occurrence,
       column,
@@ -195,15 +211,16 @@ async function keyOf(term: Term, own: DataType, compared: DataType, binder: Bind
   }
   const title = await binder.printExpression(term.own)
   const tried = await binder.printExpression(forTry(term.own, binder))
-  const [some] = ownExpressions(term.own).flatMap(nameParts)
-  const text = nullOnError(`(${tried})${casts.join('')}`, identifier(some!))
+  const [anyColumn] = ownExpressions(term.own).flatMap(nameParts)
+  const text = nullOnError(`(${tried})${casts.join('')}`, identifier(anyColumn!))
+  // TRY refuses some expressions, and this then throws.
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)
   // A row whose key fails stays, so that the join still raises the error.
   return {
     occurrence,
     title,
     text,
-    isPresent: `${nullOnError(`(${tried}) IS NULL`, identifier(some!))} IS NOT TRUE`,
+    isPresent: `${nullOnError(`(${tried}) IS NULL`, identifier(anyColumn!))} IS NOT TRUE`,
   }
 }
 
@@ -218,5 +235,6 @@ export function nullOnError(text: string, column: string): string {
 function mayBeNull({ relation }: TableOccurrence, { name }: TypedColumn): boolean {
   // A table without splits may stand for a result that has yet to be computed.
   if (relation.kind !== 'stored' || relation.splits.length === 0) return true
+  // Only columns without NULLs have bounds.
   return !relation.splits.every(split => split.bounds?.get(folded(name)) !== undefined)
 }

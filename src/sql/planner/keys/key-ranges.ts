@@ -7,9 +7,20 @@ import type { ColumnOrigin } from '../scope.ts'
 /**
  * Range partitioning without a shuffle. Tables are often clustered by an id or a date. Row group statistics then locate
  * each key range, so each task reads its range of every table directly.
+ *
+ *   FROM orders o JOIN items i ON i.order_id = o.id
+ *
+ *   one task: FROM (the row groups of orders with ids from 1000 to 1999) o
+ *             JOIN (the row groups of items that overlap these ids) i ON i.order_id = o.id
+ *
+ * Here i.order_id is a follower of the key o.id. If equal keys must meet, as for GROUP BY, a task whose row groups reach
+ * into other ranges also filters them: `WHERE id >= 1000 AND id < 2000`.
  */
 
-/** The maximum read amplification, not counting two row groups that are read twice at each boundary. */
+/**
+ * The maximum read amplification, not counting two row groups that are read twice at each boundary. Of 100 equal row
+ * groups in 4 ranges, a task may read 1.25 × 25 + 2 = 33, and all together 125 + 6 = 131.
+ */
 const OVERLAP_MAX = 1.25
 /** Days from 1970 that DuckDB can add, far short of its infinite dates. */
 const DAYS_MAX = 10_000_000n
@@ -29,6 +40,7 @@ const boundedOfColumns = new WeakMap<readonly InputSplit[], Map<string, BoundedS
 export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined {
   const bounded = boundedSplits(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
   const starts = [...new Set(evenSplits(bounded, parts).map(([first]) => first!.min))]
+  // So few ranges would leave half of the tasks or more without work.
   if (starts.length < 2 || starts.length <= parts / 2) return undefined
   const ranges = rangesFrom(starts, key)
   if (ranges === undefined) return undefined
@@ -61,15 +73,15 @@ export function inputsByRange(
   const overlapping = splitsIn(key!, ranges)
   if (overlapping === undefined) return []
   // Prefer whole row groups: DuckDB assumes a selectivity of 20% for a filter, and then picks a worse join order.
-  const own = overlapping.map((splits, at) => splits.filter(({ min }) => min >= ranges[at]!.min))
-  const isFiltered = own.some(
+  const startingIn = overlapping.map((splits, at) => splits.filter(({ min }) => min >= ranges[at]!.min))
+  const isFiltered = startingIn.some(
     ({ length }, at) => length < overlapping[at]!.length && (isTogether || length === 0),
   )
   const needed = isFiltered
     ? ranges
     : ranges.map(({ min, max }, at) => ({
         min,
-        max: own[at]!.reduce((most, split) => (split.max > most ? split.max : most), max),
+        max: startingIn[at]!.reduce((most, split) => (split.max > most ? split.max : most), max),
       }))
   const inputOf = (
     { occurrence: { name, columns, relation }, column }: ColumnOrigin,
@@ -88,7 +100,7 @@ export function inputsByRange(
           },
         ]
   return [
-    ...inputOf(key!, isFiltered ? overlapping : own),
+    ...inputOf(key!, isFiltered ? overlapping : startingIn),
     ...followers.flatMap(each => inputOf(each, splitsIn(each, needed))),
   ]
 }
@@ -114,12 +126,9 @@ function splitsIn(key: ColumnOrigin, ranges: readonly Range[]): (InputSplit & Ra
 
 /** Undefined unless every split has bounds of the key. */
 export function boundedSplits({ occurrence: { relation }, column }: ColumnOrigin): BoundedSplits | undefined {
-  if (
-    relation.kind !== 'stored' ||
-    !hasIntegerBounds(column.type) ||
-    relation.scan.constants.includes(column.name)
-  )
-    return undefined
+  if (relation.kind !== 'stored' || !hasIntegerBounds(column.type)) return undefined
+  // The value of a partition column comes from the path, so the footer does not describe it.
+  if (relation.scan.constants.includes(column.name)) return undefined
   const { splits } = relation
   const known = boundedOfColumns.getOrInsertComputed(splits, () => new Map())
   return known.getOrInsertComputed(folded(column.name), name => {

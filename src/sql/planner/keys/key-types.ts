@@ -12,7 +12,10 @@ import { select, table } from '../../parser/nodes.ts'
 import { keyType } from '../steps/step.ts'
 import { isOrigin, type Term } from '../scope.ts'
 
-/** Equal values have equal hashes only in one type, so both sides of an equality are hashed in the type in which DuckDB compares them. */
+/**
+ * Equal values have equal hashes only in one type, so both sides of an equality are hashed in the type in which DuckDB
+ * compares them. For `a.id = b.code` with an INTEGER and a VARCHAR, that is the integer, since 7 equals '07'.
+ */
 
 /** @throws NotDistributable where it does not bind over its table alone */
 export async function typeOf(term: Term, binder: Binder): Promise<DataType> {
@@ -32,6 +35,7 @@ export async function comparedType(a: DataType, b: DataType, binder: Binder): Pr
       other.kind === 'boolean'
     return isParsed ? other : undefined
   }
+  // Only within these two families is `coalesce` trusted to choose the type that `=` does.
   if (![isComparableNumber, isDateOrTimestamp].some(test => test(a) && test(b))) return undefined
   const columns = await binder
     .describeText(`SELECT coalesce(NULL::${sqlName(a)}, NULL::${sqlName(b)})`)

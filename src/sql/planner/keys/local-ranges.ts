@@ -9,6 +9,13 @@ import { boundedSplits, conditionsOf, rangesFrom, type Range } from './key-range
 /**
  * Range partitioning that follows the replicas. One long range would lie in files on all peers. So each task takes the
  * row groups of the largest table that a scan would give it, and gets a range of keys for each run of them.
+ *
+ *   FROM orders o JOIN items i ON i.order_id = o.id
+ *
+ *   the task on a peer that holds the items of orders 0 to 99 and 300 to 399:
+ *   FROM (FROM orders WHERE id < 100 UNION ALL FROM orders WHERE id >= 300 AND id < 400) o JOIN (those items) i ON …
+ *
+ * Each row of the driving table, here orders, goes to one task. Its followers, here items, may be read by several.
  */
 
 type BoundedSplit = InputSplit & Range
@@ -50,6 +57,7 @@ export function localInputsByRange(
   if (driving === undefined || main === undefined) return undefined
   const assignment = assignSplits(main.splits, parts, workers, false)
   const tasks = Map.groupBy(rangesOfRuns(main, assignment.splits, driving.key), ({ task }) => task)
+  // One task would get all keys.
   if (tasks.size < 2) return undefined
   // Any division of the driving table is right unless equal keys must meet, and whole row groups need no filter.
   const shareOf = driving === main && !isTogether ? wholeShare : filteredShare
@@ -74,7 +82,7 @@ function inputOf({ key: { occurrence, column } }: Table, splits: InputSplit[][])
 
 /** A range for each run of splits with the same task. Splits with the same least key follow the first of them. */
 function rangesOfRuns({ splits }: Table, byTask: readonly InputSplit[][], key: ColumnOrigin): TaskRange[] {
-  const taskOf = new Map(byTask.flatMap((own, task) => own.map(split => [split, task] as const)))
+  const taskOf = new Map(byTask.flatMap((ofTask, task) => ofTask.map(split => [split, task] as const)))
   const runs: { min: bigint; task: number }[] = []
   for (const [at, split] of splits.entries()) {
     const task = taskOf.get(split)!
@@ -87,14 +95,14 @@ function rangesOfRuns({ splits }: Table, byTask: readonly InputSplit[][], key: C
 }
 
 function wholeShare({ splits }: Table, ranges: readonly Range[]): Share {
-  const own = splits.filter(split => startsIn(ranges, split))
+  const startingIn = splits.filter(split => startsIn(ranges, split))
   const keys: Range[] = []
-  for (const { min, max } of own) {
+  for (const { min, max } of startingIn) {
     const last = keys.at(-1)
     if (last === undefined || min > last.max) keys.push({ min, max })
     else if (max > last.max) last.max = max
   }
-  return { splits: own, keys }
+  return { splits: startingIn, keys }
 }
 
 /** Each range is read with its own filter, which DuckDB skips for the row groups that lie inside it. */

@@ -10,7 +10,7 @@ interface Size {
 
 /** SQL that estimates a row's size in memory. It sums over the leaves, as printing a nested value takes longer than sorting it. */
 export function rowBytesText(columns: readonly TypedColumn[]): string {
-  const sizes = columns.map(({ name, type }) => sizeOf(identifier(name), type, 0))
+  const sizes = columns.map(({ name, type }) => sizeInMemory(identifier(name), type, 0))
   return printed(total(sizes, VALUE_BYTES * columns.length))
 }
 
@@ -20,16 +20,18 @@ export function lengthText(value: string, type: DataType): string {
 }
 
 /** @param depth The number of lambdas around the value. */
-function sizeOf(value: string, type: DataType, depth: number): Size {
+function sizeInMemory(value: string, type: DataType, depth: number): Size {
   switch (type.kind) {
     case 'struct':
       return total(
-        type.fields.map((field, at) => sizeOf(`struct_extract_at(${value}, ${at + 1})`, field.type, depth)),
+        type.fields.map((field, at) =>
+          sizeInMemory(`struct_extract_at(${value}, ${at + 1})`, field.type, depth),
+        ),
       )
     case 'union':
       return total(
         type.fields.map(field =>
-          sizeOf(`union_extract(${value}, ${literal(field.name)})`, field.type, depth),
+          sizeInMemory(`union_extract(${value}, ${literal(field.name)})`, field.type, depth),
         ),
       )
     case 'list':
@@ -46,7 +48,7 @@ function sizeOf(value: string, type: DataType, depth: number): Size {
 
 function listSize(list: string, itemType: DataType, depth: number): Size {
   const item = `__item${depth}`
-  const size = sizeOf(item, itemType, depth + 1)
+  const size = sizeInMemory(item, itemType, depth + 1)
   if (size.terms.length === 0) return valueSize([`${size.fixed} * len(${list})`])
   return valueSize([`list_sum(list_transform(${list}, lambda ${item}: ${printed(size)}))::BIGINT`])
 }

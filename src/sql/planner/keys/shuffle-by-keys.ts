@@ -13,7 +13,13 @@ export function spreadsNullKeys({ unmatched }: KeyedTable): boolean {
 }
 
 /**
- * Shuffles a table by its join keys. To avoid skew, rows with a NULL key are dropped or salted.
+ * Shuffles a table by its join keys. To avoid skew, rows with a NULL key are dropped, or salted if the join keeps them.
+ *
+ *   FROM a LEFT JOIN b ON a.x = b.y
+ *
+ *   a, by: CASE WHEN x IS NOT NULL THEN hash(x) ELSE hash(<all columns>) + <the task's number> END
+ *   b, by hash(y): FROM b WHERE y IS NOT NULL
+ *
  * @param assignment A replica-aware assignment. It selects rows by their key hash, which rules out salting.
  */
 export async function shuffleByKeys(

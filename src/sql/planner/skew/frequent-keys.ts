@@ -14,7 +14,7 @@ interface Side {
   input: Input & { relation: Exchange; buckets: number[][] }
   /** For each task, its rows from each map output. */
   rows: number[][]
-  /** Absent unless the query is linear in it. */
+  /** Absent unless its rows may be divided in any way. */
   table: TableOccurrence | undefined
 }
 
@@ -29,8 +29,14 @@ interface Task {
 /**
  * Splits the tasks of a shuffle join that a frequent key overloads. One side is divided by its map outputs, which a
  * recomputation fills with the same rows, whatever their order. A key that exceeds a task's memory may also be sliced
- * within the task. Undefined if neither applies.
- * @param linear The tables that may be divided. Equal keys are then no longer processed together.
+ * within the task, which then works through its rows in several runs. Undefined if neither applies.
+ *
+ *   FROM events e JOIN users u ON u.id = e.user_id, where one user has most events
+ *
+ *   before: one task joins bucket 3 of events with bucket 3 of users
+ *   after:  one joins bucket 3 from map outputs 0 to 3 of events with all of bucket 3 of users, another 4 to 7
+ *
+ * @param linear The tables whose rows may be divided in any way. Equal keys are then no longer processed together.
  */
 export function splitFrequentKeys(
   placement: Placement,
@@ -41,6 +47,7 @@ export function splitFrequentKeys(
   if (how !== 'by key' || parts === 1) return undefined
   const sides: Side[] = []
   for (const input of inputs.filter(isPartitioned)) {
+    // A table that is scanned with a filter of keys has no map outputs to divide.
     if (!('buckets' in input)) return undefined
     const table = linear.find(({ name }) => name === input.name)
     sides.push({ input, rows: rowsByTask(input.relation, parts), table })

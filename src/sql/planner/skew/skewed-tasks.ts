@@ -7,7 +7,7 @@ import type { MapRange } from '../../../rdd/plan/task.ts'
 export interface TaskShare {
   /** The amount from each map output. */
   byMap: readonly number[]
-  /** The query is linear in this input. */
+  /** The query's results over any parts of this input add up to the whole. */
   isDivisible: boolean
 }
 
@@ -28,6 +28,11 @@ const DURATION_MAX = 0.8
 
 /**
  * Returns the split of each task, or undefined for one that stays whole.
+ *
+ * Of 8 tasks, seven read 100, and one reads 650 of a divisible input and 50 of another. The mean is 175, so that one is
+ * skewed. A new task may take 1.25 × 100 − 50 = 75 of the 650, which is less than one of its 8 map outputs, so each gets
+ * a task. The fullest then reads 131, and an even share is 175 + 7 × 50 / 8 = 219. Both are below 0.8 × 700.
+ *
  * @param threshold A task that reads less is too short to split.
  */
 export function splitsOf(tasks: readonly TaskShare[][], threshold: number): (TaskSplit | undefined)[] {
@@ -64,8 +69,8 @@ export function splitsOf(tasks: readonly TaskShare[][], threshold: number): (Tas
 export function oversizedInput(tasks: readonly TaskShare[][], fitBytes: number): number | undefined {
   const amounts = tasks.map(shares => shares.map(({ byMap }) => sum(byMap)))
   const found = tasks[0]!.findIndex(({ isDivisible }, input) => {
-    const own = amounts.map(each => each[input]!)
-    const isOversized = maxOf(own) > Math.max(fitBytes, (SKEWED_TIMES * sum(own)) / own.length)
+    const ofInput = amounts.map(each => each[input]!)
+    const isOversized = maxOf(ofInput) > Math.max(fitBytes, (SKEWED_TIMES * sum(ofInput)) / ofInput.length)
     return isDivisible && isOversized && amounts.every(each => sum(each) - each[input]! <= fitBytes)
   })
   return found === -1 ? undefined : found

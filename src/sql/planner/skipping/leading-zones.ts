@@ -31,7 +31,12 @@ interface Run {
 
 /**
  * Finds a rank up to which enough rows certainly exist, and drops the zones that begin after it. Zones that tie with it
- * stay, because later terms of ORDER BY may prefer their rows.
+ * stay, because later terms of ORDER BY may prefer their rows. A zone is a file or a row group.
+ *
+ *   FROM t ORDER BY ts LIMIT 10, over zones of 100 rows with ts from 1 to 5, from 4 to 8, and from 6 to 9
+ *
+ *   the first has 10 rows up to 5, so the third is dropped
+ *
  * @param partial The zones of which a filter may drop rows, so that none of them are certain.
  */
 export function leadingZones<Each extends Zone>(
@@ -51,6 +56,7 @@ export function leadingZones<Each extends Zone>(
   )
   const certain = runs.filter(({ zone }) => !partial.has(zone)).sort((a, b) => compare(a.last, b.last))
   const end = runReaching(rows, certain)?.last
+  // Too few rows are certain.
   if (end === undefined) return zones
   const needed = new Set(runs.filter(({ first }) => compare(first, end) <= 0).map(({ zone }) => zone))
   return zones.filter(zone => needed.has(zone))
@@ -97,6 +103,7 @@ function sortStatistics({ stored, partitions }: ZoneMap, zone: Zone, name: strin
 function partitionStatistics(text: string | null, { kind }: DataType): ColumnStatistics {
   if (text === null) return { hasNoNulls: false, hasOnlyNulls: true }
   const only = (key: Key): ColumnStatistics => ({ min: key, max: key, hasNoNulls: true, hasOnlyNulls: false })
+  // Only such dates sort as their texts do, and only such integers are exact as numbers.
   if (kind === 'text' || (kind === 'date' && /^\d{4}-\d\d-\d\d$/.test(text))) return only(textKey(text))
   return kind === 'integer' && /^-?\d{1,15}$/.test(text) ? only(Number(text)) : NO_STATISTICS
 }

@@ -52,13 +52,18 @@ const OPERATORS = new Map<string, [Operator, Operator]>([
   ['COMPARE_GREATERTHAN', ['>', '<']],
   ['COMPARE_GREATERTHANOREQUALTO', ['>=', '<=']],
 ])
+/** Each zone is tested against all constants of a list. */
 const CONSTANTS_MAX = 1_000
 /** Around a daylight saving transition, local times sort differently from their instants. */
 const ZONE_SLACK_MS = 86_400_000
 
 /**
  * Tests the conditions on one table against partition values and statistics. What DuckDB has evaluated for the files is
- * reused for their row groups.
+ * reused for their row groups. Both files and row groups are called zones.
+ *
+ *   WHERE x > 10
+ *
+ *   no row matches in a zone with x from 1 to 10, some may with 5 to 20, and all do with 11 to 20 and no NULL
  */
 export class ZoneConditions {
   readonly #binder: Binder
@@ -92,15 +97,15 @@ export class ZoneConditions {
   /** DuckDB evaluates the condition once for each combination of values. */
   async #byPartition(condition: Expression, used: readonly TypedColumn[], map: ZoneMap): Promise<ZoneTest> {
     const places = used.map(column => map.partitions.indexOf(column))
-    const keyOf = ({ values }: Zone): string | null =>
+    const partitionKey = ({ values }: Zone): string | null =>
       places.length === 1 ? values[places[0]!]! : JSON.stringify(places.map(at => values[at]))
     const results = this.#partitionResults.getOrInsertComputed(
       condition,
       () => new Map<string | null, Match>(),
     )
-    const test: ZoneTest = zone => results.get(keyOf(zone))!
-    const distinct = new Map(map.zones.map(zone => [keyOf(zone), zone]))
-    const examples = [...distinct.values()].filter(zone => !results.has(keyOf(zone)))
+    const test: ZoneTest = zone => results.get(partitionKey(zone))!
+    const distinct = new Map(map.zones.map(zone => [partitionKey(zone), zone]))
+    const examples = [...distinct.values()].filter(zone => !results.has(partitionKey(zone)))
     if (examples.length === 0) return test
     const number = identifier(`__${used.map(({ name }) => name).join('')}`)
     const items = used.map(({ name, type }, at) => {
@@ -112,7 +117,8 @@ export class ZoneConditions {
       `SELECT ${number} FROM (${all}) WHERE ${await this.#binder.printExpression(condition)}`,
     )
     const matching = new Set(rows.flat())
-    for (const [at, zone] of examples.entries()) results.set(keyOf(zone), matching.has(at) ? 'all' : 'none')
+    for (const [at, zone] of examples.entries())
+      results.set(partitionKey(zone), matching.has(at) ? 'all' : 'none')
     return test
   }
 
@@ -140,9 +146,11 @@ export class ZoneConditions {
     if (comparison === undefined || column === undefined) return UNKNOWN
     const { given, how } = comparison
     const { type } = column
-    if (given.length > CONSTANTS_MAX || columnsIn(given).size > 0) return UNKNOWN
+    const areConstants = columnsIn(given).size === 0
+    if (!areConstants || given.length > CONSTANTS_MAX) return UNKNOWN
     let constants = plainLiterals(comparison, type)
     if (constants === undefined) {
+      // Evaluating the constants takes a call of DuckDB.
       const mayGain =
         map.savesLookups || this.#hasLimit || this.#constants.has(condition) || isClustered(column, map)
       if (mayGain)
@@ -176,9 +184,11 @@ export class ZoneConditions {
     )
     const constants: Constant[] = []
     for (const [typeName, value, isExact] of rows) {
-      const own = parseSqlType(typeName)
-      if (value === null || Number.isNaN(value) || !keepsOrder(type, own)) return undefined
-      const slackMs = own.kind === 'timestamptz' && type.kind !== 'timestamptz' ? ZONE_SLACK_MS : 0
+      const constantType = parseSqlType(typeName)
+      // NULL, a failed cast and NaN have no place between a minimum and a maximum.
+      if (value === null || Number.isNaN(value)) return undefined
+      if (!keepsOrder(type, constantType)) return undefined
+      const slackMs = constantType.kind === 'timestamptz' && type.kind !== 'timestamptz' ? ZONE_SLACK_MS : 0
       const [low, high] =
         typeof value === 'string' ? [textKey(value), textKey(value)] : [value - slackMs, value + slackMs]
       constants.push({ low, high, isExact: isExact === true })

@@ -5,7 +5,14 @@ import { leadingZones, type ScanLimit } from './leading-zones.ts'
 import { ZoneConditions } from './zone-conditions.ts'
 import { NO_STATISTICS, type Zone, type ZoneMap } from './zone.ts'
 
-/** Data skipping for one reference to a table: drops the files and row groups that cannot affect the result. */
+/**
+ * Data skipping for one reference to a table: drops the zones, which are files and row groups, that cannot affect the
+ * result. The SQL stays as it is.
+ *
+ *   FROM t WHERE year = 2024 AND id > 100
+ *
+ *   tasks get only the files in `year=2024`, and of those only the row groups whose greatest id exceeds 100
+ */
 export class ZoneFilter {
   readonly #conditions: readonly Expression[]
   readonly #limit: ScanLimit | undefined
@@ -54,6 +61,7 @@ function zoneOf(split: InputSplit, { scan }: StoredTable): Zone & { split: Input
   return {
     split,
     file: split.file,
+    // A file of which only some rows are read promises none to a LIMIT.
     rows: onlyRows === undefined ? (split.rows ?? 0) : 0,
     deletedRows: deletionVector?.cardinality ?? 0,
     values: constants,

@@ -10,7 +10,11 @@ import {
 import { broadcastBytes, shuffleBytes } from './traffic.ts'
 import { PRICES, type SqlTuning } from './tuning.ts'
 
-/** Estimates the elapsed time of joins, groups and scans, in nanoseconds. Filters are assumed to drop nothing. */
+/**
+ * Estimates the elapsed time of joins, groups and scans, in nanoseconds. Filters are assumed to drop nothing. The examples
+ * have rows of 10 stored bytes, which cost 60 ns to scan, 100 ns to add to a hash table, and 175 ns to write. A further
+ * step costs 84 ms.
+ */
 
 /** Some rows, and the stored size of the columns that are read. */
 export interface Amount {
@@ -57,8 +61,8 @@ export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, t
     ns: repeatedNs + joinNs(partitions.flatMap(amounts => amounts[task] ?? [])),
   }))
   const byPeer = Map.groupBy(tasks, ({ peer }) => peer)
-  const busyNs = [...byPeer].map(([peer, own]) =>
-    Math.max(sum(own.map(({ ns }) => ns)) / (workers.get(peer) ?? 1), ...own.map(({ ns }) => ns)),
+  const busyNs = [...byPeer].map(([peer, ofPeer]) =>
+    Math.max(sum(ofPeer.map(({ ns }) => ns)) / (workers.get(peer) ?? 1), ...ofPeer.map(({ ns }) => ns)),
   )
   const movedBytes =
     workers.overNetwork === true
@@ -72,7 +76,15 @@ export function costOf(work: Work, broadcast: readonly ReadTable[], { workers, t
   return { elapsedNs: stepsNs + shuffleNs + fetchNs + Math.max(...busyNs), movedBytes }
 }
 
-/** The two ways to join tables to a larger one in `parts` tasks, if all are spread evenly. */
+/**
+ * The two ways to join tables to a larger one in `parts` tasks, if all are spread evenly. For 50 million rows and
+ * 5 million, with 8 tasks on 8 workers of one machine:
+ *
+ *   broadcast: a task scans its share (375 ms), and scans and builds the small table (800 ms): 1,175 ms
+ *   shuffle:   a further step (84 ms) scans and writes both (1,616 ms), and a task joins its buckets (475 ms): 2,175 ms
+ *
+ * With 128 tasks and workers, the broadcast still takes 823 ms, and the shuffle 215 ms.
+ */
 export function joinCosts(
   main: ReadTable,
   others: readonly ReadTable[],
@@ -91,6 +103,10 @@ export function joinCosts(
 /**
  * Compares two ways to group a table. In one, `parts` tasks shuffle their partial groups. In the other, each task scans
  * all rows and groups its share of the keys, in `rounds` of `atOnce` tasks.
+ *
+ * For 100 million rows on 8 workers, the second takes 7,250 ms. The first takes 2,084 ms, and up to 8,875 ms more to
+ * shuffle and merge if no rows combine. They break even where (7,250 − 2,084) / 8,875 = 58 % of the rows remain.
+ *
  * @returns the fraction of the rows that must remain as partial groups for both to take the same time
  */
 export function keptToBreakEven(

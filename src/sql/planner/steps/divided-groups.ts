@@ -4,7 +4,8 @@ import { bytesOfSplits, hasLongRows, rowBytesOf, type InputSplit, type ReadTable
 
 /**
  * Divides large row groups among tasks. A task rewrites its rows of such a group before DuckDB reads them. That costs
- * little for long rows, but more than a whole scan for short ones.
+ * little for long rows, but more than a whole scan for short ones. One row group of 1,000 rows of 100 kB thus gives each of
+ * 8 tasks 125 rows.
  */
 
 /** Each task skips the pages before its rows, and must decode them if they have lists. */

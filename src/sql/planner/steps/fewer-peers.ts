@@ -17,10 +17,17 @@ export interface QueryWork {
   passesRows: boolean
 }
 
-/** The fewest peers that are faster than the whole mesh, even if they must first fetch what they lack over a slow link. */
+/**
+ * The fewest peers that are faster than the whole mesh, even if they must first fetch what they lack over a slow link.
+ *
+ * A scan of 800 ms in 32 tasks takes 25 ms on 8 peers with 4 workers each, and 200 ms on one. Seven peers fewer save
+ * 7 × 50 ms, so one peer wins if it can fetch what it lacks in 175 ms, which is 2.2 MB.
+ */
 export function peersOfShortQuery(work: QueryWork, mesh: Workers, tuning: SqlTuning): Workers {
   const { inputs, parts } = work
-  if (tuning.parts !== undefined || !canEstimate(inputs) || inputs.some(hasLongRows)) return mesh
+  // The caller has fixed the number of tasks.
+  if (tuning.parts !== undefined) return mesh
+  if (!canEstimate(inputs) || inputs.some(hasLongRows)) return mesh
   // Like that of a step, this fixed cost is why a query below `wholeBytes` is not distributed.
   const peerNs = (PRICES.peer * tuning.wholeBytes) / TUNING.wholeBytes
   const workNs = scansNs(inputs, work.passesRows)

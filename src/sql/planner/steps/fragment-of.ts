@@ -80,6 +80,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   }
 }
 
+/** The input that a task which runs out of memory may process in slices, cut between any two rows. */
 function linearInputOf({ how, inputs }: Step): string | undefined {
   // Each slice of a join with a frequent key gets the whole buckets of the other inputs.
   if (how === 'by key') return inputs.find(input => input.isLinear === true && isPartitioned(input))?.name

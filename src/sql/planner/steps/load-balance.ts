@@ -9,7 +9,7 @@ export interface Item {
 
 /**
  * A move must lower the sum of the loads raised to this power. That sum stands for the highest load, but still prefers
- * the cheaper of two even assignments.
+ * the cheaper of two even assignments. Loads of 1 and 1 give 2, whereas 0.5 and 1.5 give 5.1.
  */
 const POWER = 4
 /** Nearly all of the gain comes in the first few sweeps. */

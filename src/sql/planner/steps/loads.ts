@@ -88,7 +88,9 @@ function loadsOf(input: Input): Load[] {
   if ('buckets' in input) {
     const { rows, bytes } = input.relation
     const byTask = input.maps?.map(each => each.rows) ?? rowsByTask(input.relation, input.buckets, isFiltered)
-    return byTask.map(own => sumOf([{ rows: own, bytes: rows === 0 ? 0 : (bytes * own) / rows }]))
+    return byTask.map(taskRows =>
+      sumOf([{ rows: taskRows, bytes: rows === 0 ? 0 : (bytes * taskRows) / rows }]),
+    )
   }
   const fraction = readFractionOf(input.relation, input.columns)
   const placeOf = ({ file, start }: InputSplit): string => `${file} ${start}`
@@ -118,7 +120,7 @@ function rowsByTask(
   }
   const counts = new Map(bucketRows)
   const readers = Map.groupBy(isFiltered ? buckets.flat() : [], bucket => bucket)
-  return buckets.map(own =>
-    own.reduce((sum, bucket) => sum + (counts.get(bucket) ?? 0) / (readers.get(bucket)?.length ?? 1), 0),
+  return buckets.map(ofTask =>
+    ofTask.reduce((sum, bucket) => sum + (counts.get(bucket) ?? 0) / (readers.get(bucket)?.length ?? 1), 0),
   )
 }

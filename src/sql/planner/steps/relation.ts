@@ -139,7 +139,10 @@ export const VALUE_BYTES = 8
 /** Bytes in memory for each stored byte of text. */
 const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const
 
-/** The weight of columns is the memory that an operator is estimated to need for them. */
+/**
+ * The weight of columns is the memory that an operator is estimated to need for them. An exchange of 1 MB with 100,000
+ * rows of two columns weighs 1 MB + 100,000 × 2 × 8 bytes = 2.6 MB. All columns of 1 MB of CSV weigh 2 MB.
+ */
 export function weightOf(relation: Relation, columns: readonly TypedColumn[]): number {
   const overhead = longRowOverhead(rowBytesOf({ relation, columns }))
   if (relation.kind === 'exchange') {

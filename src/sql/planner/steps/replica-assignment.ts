@@ -7,6 +7,13 @@ import { PART_BYTES } from './tuning.ts'
 /**
  * A shuffle that uses all replicas. Every holder of a split scans it, and writes only some of its buckets: those that it will read
  * itself, and its part of those whose readers have no replica. No row is then sent to a peer that has it on its disk.
+ *
+ *   a split on the peers A and B, whose three buckets are read on A, B and C
+ *
+ *   on A: FROM split WHERE hash(k) % 3 IN (0, 2)
+ *   on B: FROM split WHERE hash(k) % 3 IN (1)
+ *
+ * Only bucket 2 crosses the network, whereas a plain shuffle sends two buckets.
  */
 
 export interface ReplicaAssignment extends ScanAssignment {
@@ -30,7 +37,8 @@ export function assignToReplicas(
   fraction: number,
 ): ReplicaAssignment | undefined {
   const sets = Map.groupBy(splits, split => scannersOf(split, workers).join())
-  if (sets.size > HOLDER_SETS_MAX || sets.has('')) return undefined
+  const hasSplitWithoutHolder = sets.has('')
+  if (sets.size > HOLDER_SETS_MAX || hasSplitWithoutHolder) return undefined
   const sent = new Map<string, number>()
   const scanned = new Map<string, InputSplit[]>()
   let movedBytes = 0
@@ -49,19 +57,19 @@ export function assignToReplicas(
     const held = heldBytes(set)
     for (const [writer, tasks] of Map.groupBy(readers.keys(), task => writerFor(readers[task]!))) {
       const where = `${hash} % ${buckets} % ${readers.length} IN (${tasks.join(', ')})`
-      const own = tasks.length === readers.length ? set : set.map(split => ({ ...split, where }))
-      scanned.set(writer, (scanned.get(writer) ?? []).concat(own))
+      const ofPeer = tasks.length === readers.length ? set : set.map(split => ({ ...split, where }))
+      scanned.set(writer, (scanned.get(writer) ?? []).concat(ofPeer))
       movedBytes += bytes - held.get(writer)!
     }
   }
-  const assigned = [...scanned].flatMap(([peer, own]) => {
-    const bytes = fraction * bytesOfSplits(own)
+  const assigned = [...scanned].flatMap(([peer, ofPeer]) => {
+    const bytes = fraction * bytesOfSplits(ofPeer)
     const tasks = Math.max(
       1,
       Math.min(workers.get(peer)!, Math.floor(bytes / PART_BYTES.min)),
       Math.ceil(bytes / PART_BYTES.max),
     )
-    return evenSplits(own, tasks).map(run => ({ run, peer }))
+    return evenSplits(ofPeer, tasks).map(run => ({ run, peer }))
   })
   return { splits: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer), movedBytes }
 }

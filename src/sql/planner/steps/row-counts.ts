@@ -7,6 +7,7 @@ import type { Input, Step } from './step.ts'
  * of a task's rows, and all attempts must write the same bytes.
  */
 export function withRowCounts(step: Step, action: { runsJobs: boolean }): Step {
+  // One input has no join to order, and a dry run has no counts.
   if (step.inputs.length < 2 || !action.runsJobs) return step
   const inputs = step.inputs.map(input => ({ ...input, plannedRows: fullestRows(step, input) }))
   return { ...step, inputs }

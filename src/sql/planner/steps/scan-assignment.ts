@@ -51,12 +51,10 @@ export function assignSplits(
   })
   const even = evenSplits(splits, count)
   const runs = placed(even.flatMap(run => heldRuns(run, workers)))
-  if (
-    keepsOrder ||
-    workers.size === 0 ||
-    splits.every(({ holders, spans }) => !spans && holders.length === 0)
-  )
-    return runs
+  // Balancing gives a task splits from anywhere in the table.
+  if (keepsOrder) return runs
+  const hasHolders = splits.some(({ holders, spans }) => spans !== undefined || holders.length > 0)
+  if (workers.size === 0 || !hasHolders) return runs
   const remoteReaders = remoteReadersFor(count, workers)
   // On one machine, reading from another peer is cheap.
   const isHeld = (run: InputSplit[], at: number): boolean =>
@@ -64,13 +62,13 @@ export function assignSplits(
   if (runs.splits.length === even.length && runs.splits.every(isHeld)) return runs
   const bytesPerTask = bytesOfSplits(splits) / count
   const rounds = Math.ceil(count / countOf(workers))
-  const assigned = [...byPeer(splits, workers, remoteReaders)].flatMap(([peer, own]) => {
+  const assigned = [...byPeer(splits, workers, remoteReaders)].flatMap(([peer, ofPeer]) => {
     const capacity = rounds * workers.get(peer)!
     // A remote reader's tasks read less in the same time.
     const least = remoteReaders.includes(peer) ? workers.get(peer)! : 1
-    const tasks = Math.max(least, Math.round(bytesOfSplits(own) / bytesPerTask))
+    const tasks = Math.max(least, Math.round(bytesOfSplits(ofPeer) / bytesPerTask))
     const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * capacity
-    return evenSplits(own, keepsAll ? Math.min(tasks, capacity) : tasks).map(run => ({ run, peer }))
+    return evenSplits(ofPeer, keepsAll ? Math.min(tasks, capacity) : tasks).map(run => ({ run, peer }))
   })
   return { splits: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer) }
 }

@@ -254,7 +254,9 @@ function bucketsOf(cut: Cut, parts: number): number {
 
 /** @throws NotDistributable for column types that cannot be shuffled */
 export function checkExchangeable(columns: readonly TypedColumn[]): void {
-  const odd = columns.find(({ type }) => !isExchangeable(type))
-  if (odd !== undefined)
-    throw new NotDistributable(`values of the type ${sqlName(odd.type)} cannot be shuffled between peers`)
+  const unsupported = columns.find(({ type }) => !isExchangeable(type))
+  if (unsupported !== undefined)
+    throw new NotDistributable(
+      `values of the type ${sqlName(unsupported.type)} cannot be shuffled between peers`,
+    )
 }

@@ -64,7 +64,7 @@ export interface View {
 
 export type Input = View & {
   where?: ByPart<string>
-  /** A task may slice its inputs by this hash without changing the result. */
+  /** A task that runs out of memory may process its inputs in slices by this hash, without changing the result. */
   hash?: string
   /** Its rows are divided among tasks arbitrarily, so a task may slice it between any two. */
   isLinear?: boolean
@@ -166,11 +166,11 @@ export function bucketOf(view: View, relation: Exchange, parts: number): Input {
     columns: view.columns,
     relation,
     hash: cut.hash,
-    buckets: numbers.map(own => filled.filter(bucket => bucket % parts === own || bucket === cut.buckets)),
+    buckets: numbers.map(part => filled.filter(bucket => bucket % parts === part || bucket === cut.buckets)),
     // Without `rowsMin` that bucket stays empty, and the filter would drop rows whose NULL keys were salted.
     ...(cut.rowsMin > 0 &&
       filled.includes(cut.buckets) && {
-        where: numbers.map(own => `${cut.hash} % ${cut.buckets} % ${parts} = ${own}`),
+        where: numbers.map(part => `${cut.hash} % ${cut.buckets} % ${parts} = ${part}`),
       }),
   }
 }

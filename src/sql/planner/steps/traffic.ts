@@ -4,7 +4,10 @@ import { bytesOf, bytesOfSplits, readFractionOf, type ReadTable, type Relation }
 import type { Input } from './step.ts'
 import { PART_BYTES } from './tuning.ts'
 
-/** The traffic of plans, and the search for one within the network budget. */
+/**
+ * The traffic of plans, and the search for one within the network budget. On 8 peers with 3 replicas, 80 MB of Parquet
+ * columns cause 7/8 × 80 = 70 MB in a shuffle, and (8 − 3) × 80 = 400 MB in a broadcast.
+ */
 
 /** If no plan meets the budget, reducing parallelism must save more than this factor. */
 const TRAFFIC_TOLERANCE = 1.1
@@ -19,11 +22,11 @@ export function budgetOf(relations: readonly Relation[], fraction: number): numb
     bytesOfSplits(relation.splits.filter(({ holders, spans }) => !spans && holders.length === 0)) >
       PART_BYTES.min
   if (fraction === Infinity || relations.some(isRemote)) return Infinity
-  const sizeOf = (relation: Relation): number =>
+  const totalBytes = (relation: Relation): number =>
     relation.kind === 'stored'
       ? relation.scan.files.flatMap(({ blocks }) => blocks).reduce((sum, { bytes }) => sum + bytes, 0)
       : relation.bytes
-  return fraction * relations.reduce((sum, relation) => sum + sizeOf(relation), 0)
+  return fraction * relations.reduce((sum, relation) => sum + totalBytes(relation), 0)
 }
 
 /** The traffic of a broadcast. A peer's workers share what they fetch, unless it is text. */
@@ -49,6 +52,7 @@ export function scanBytes(input: Input, peers: readonly string[], mesh: Workers)
 /** The traffic of a local scan followed by a shuffle, assuming that filters drop nothing. */
 export function shuffleBytes({ relation, columns }: ReadTable, mesh: Workers): number {
   const bytes = remoteBytes(bytesOf(relation, columns), mesh)
+  // The scan of an exchange must fetch it too.
   if (relation.kind === 'exchange') return 2 * bytes
   return relation.columnFractions
     ? bytes
@@ -85,7 +89,7 @@ export function parallelismLevels(mesh: Workers, bytes: number): Parallelism[] {
  * @param wanted Every peer needs these tables, or an even part of each of their splits.
  * @param scanned One holder of each of its splits is enough.
  */
-export function narrowed(
+export function narrowedMesh(
   mesh: Workers,
   { peers, workersEach }: Parallelism,
   wanted: readonly ReadTable[],

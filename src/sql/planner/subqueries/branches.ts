@@ -13,6 +13,7 @@ const BRANCHES_MIN = 8
 /**
  * Plans and runs independent parts of a query concurrently. Each branch generates its own names and collects its own
  * reports, so neither depends on which finishes first. The first failure cancels the others, and is thrown.
+ * In `(SELECT … FROM a GROUP BY k) UNION ALL (SELECT … FROM b GROUP BY k)`, a and b are thus scanned at the same time.
  */
 export async function inBranches<Part extends { query: Query }, Result>(
   parts: readonly Part[],
@@ -20,7 +21,7 @@ export async function inBranches<Part extends { query: Query }, Result>(
   work: (part: Part, branch: PlannerContext) => Promise<Result>,
 ): Promise<Result[]> {
   const { binder, catalog, runner, workers } = planning
-  // The trial of a udf in one part decides the plans of the later ones, and a volatile udf may depend on their order.
+  // The measured cost of a udf in one part decides the plans of later ones, and a volatile udf may depend on their order.
   if (parts.length < 2 || parts.some(({ query }) => binder.callsUdf(query)))
     return await inTurn(parts, planning, work)
   const results: Result[] = []

@@ -25,6 +25,17 @@ import { hasBareNull, standInFor } from '../null-columns.ts'
 import { bytesOfAll, type PlannerContext } from '../planner-context.ts'
 import { pushRankBounds } from '../rank-bounds.ts'
 
+/**
+ * Runs uncorrelated subqueries and CTEs before the query around them, whose tasks would otherwise each repeat them.
+ *
+ *   SELECT id FROM t WHERE x > (SELECT avg(y) FROM u)
+ *
+ *   result:    SELECT avg(y) FROM u, planned as a query of its own
+ *   each task: SELECT id FROM t WHERE x > (SELECT * FROM result)
+ *
+ * A derived table that only filters, projects and joins is called linear. It stays, since it works on any part of its rows.
+ */
+
 /** A small result with more buckets is coalesced, because every reader would fetch every bucket. */
 const SCATTERED_BUCKETS = 8
 
@@ -71,11 +82,12 @@ export class InnerQueries {
     for (const candidate of candidates) {
       const { node } = candidate.holder
       if (this.#isResult(node)) continue
-      const isCheap = tablesIn(node).length === 0 && !binder.callsUdf(node)
-      // A linear derived table is partitioned together with its outer query.
-      const stays = isCheap || (candidate.readers.length > 0 && functions.isLinear(node))
-      if (stays || !(await binder.binds(candidate.query))) found.push(...(await this.find(node)))
-      else found.push(candidate)
+      const isCheapToRepeat = tablesIn(node).length === 0 && !binder.callsUdf(node)
+      const isLinearTable = candidate.readers.length > 0 && functions.isLinear(node)
+      // A correlated subquery does not bind by itself.
+      const runsFirst = !isCheapToRepeat && !isLinearTable && (await binder.binds(candidate.query))
+      if (runsFirst) found.push(candidate)
+      else found.push(...(await this.find(node)))
     }
     return found
   }
@@ -93,6 +105,11 @@ export class InnerQueries {
   /**
    * Stores the CTEs and derived tables that call volatile udfs, so that the rest of the query need not share their single
    * task. Mutates the tree, in which such calls may remain.
+   *
+   *   SELECT k, count(*) FROM t JOIN (SELECT id, draw() AS k FROM u) USING (id) GROUP BY k
+   *
+   *   stored, with replicas: SELECT id, draw() AS k FROM u
+   *   SELECT k, count(*) FROM t JOIN (SELECT * FROM stored) USING (id) GROUP BY k
    */
   async storeVolatile(query: Query): Promise<void> {
     const { binder, catalog } = this.#planning
@@ -133,23 +150,31 @@ export class InnerQueries {
     return isPlain && catalog.results.has(query.from_table.table_name)
   }
 
-  /** Inlines a CTE with one reference, and materializes one with several, together with all that do not read it. */
+  /**
+   * Inlines a CTE with one reference, and materializes one with several, together with all that do not read it. A
+   * recursive or correlated CTE stays, because it cannot run by itself.
+   *
+   *   WITH a AS (FROM t), b AS (SELECT DISTINCT k FROM u) FROM a, b b1, b b2
+   *
+   *   result: SELECT DISTINCT k FROM u
+   *   FROM (FROM t) a, result b1, result b2
+   */
   async #materializeCtes(query: Query): Promise<void> {
     let entries = query.cte_map.map
     while (entries.length > 0) {
       const shared: (InnerResult & { entry: Cte; readers: BaseTable[] })[] = []
       const postponed: Cte[] = []
-      const missing = new Set<string>()
+      const notYetRun = new Set<string>()
       for (const entry of entries) {
         const { node } = entry.value.query
-        if (tablesIn(node).some(each => missing.has(each.table_name))) {
+        if (tablesIn(node).some(each => notYetRun.has(each.table_name))) {
           postponed.push(entry)
-          missing.add(entry.key)
+          notYetRun.add(entry.key)
         } else if (node.type !== 'RECURSIVE_CTE_NODE' && (await this.#planning.binder.binds(node))) {
           const readers = await this.#readersOf(entry, query)
           if (readers.length > 1) {
             shared.push({ entry, query: node, readers })
-            missing.add(entry.key)
+            notYetRun.add(entry.key)
           } else await this.#replaceCte(entry, readers, query, undefined)
         }
       }
@@ -180,6 +205,7 @@ export class InnerQueries {
     const { node } = entry.value.query
     for (const reader of readers) {
       const name = result && (await this.#planning.catalog.add(result))
+      // Only a derived table can restore an untyped NULL, which the result holds as an INTEGER.
       if (name !== undefined && !hasBareNull(node)) reader.table_name = name
       else {
         const rows = name === undefined ? node : await standInFor(node, name, this.#planning)
@@ -207,6 +233,7 @@ export class InnerQueries {
     const { binder } = planning
     return await ifDistributable(async () => {
       const last = await this.#plan(unfenced(query), planning)
+      // A lost partition could not be recomputed with the same values.
       if (binder.volatileUdfIn(query) !== undefined) return await planning.store(last)
       // All other steps have run. How this one is written may still depend on its readers.
       const step = use === undefined ? last : await narrowed(last, use, binder)
@@ -239,11 +266,12 @@ export async function resultOf(
   { runner, tuning }: Pick<PlannerContext, 'runner' | 'tuning'>,
 ): Promise<Exchange> {
   const result = await runner.exchange(step, { by: 'part' })
-  if (step.parts <= SCATTERED_BUCKETS || result.bytes >= tuning.wholeBytes || result.rows > tuning.mergeRows)
-    return result
+  const isSmall = result.bytes < tuning.wholeBytes && result.rows <= tuning.mergeRows
+  if (step.parts <= SCATTERED_BUCKETS || !isSmall) return result
   return await runner.exchange(reading(result, 'a small result'), { by: 'nothing' }, 'coalesce')
 }
 
+/** All that EXISTS needs: `SELECT 1 FROM (query) LIMIT 1`. */
 function anyRowOf(query: Query): Query {
   return {
     ...select([constant(1)], derivedTable(query)),

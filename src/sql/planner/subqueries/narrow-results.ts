@@ -68,18 +68,25 @@ export async function usesOf(
   const tree = copied(outer, node => (isFrom(node) ? tables.get(node) : undefined))
   const analysis = new QueryAnalysis(tree, { catalog: assumed, functions })
   const useOf = async ({ query, readers }: InnerResult): Promise<ResultUse | undefined> => {
-    const own = analysis.occurrences.filter(each => readers.some(reader => tables.get(reader) === each.table))
-    const [first] = own
-    if (first === undefined || own.length < readers.length) return undefined
+    const references = analysis.occurrences.filter(each =>
+      readers.some(reader => tables.get(reader) === each.table),
+    )
+    const [first] = references
+    // A reader that was not analysed may use anything.
+    if (first === undefined || references.length < readers.length) return undefined
     const all = first.relation.columns
     const isSorted = query.modifiers.some(({ type }) => type === 'ORDER_MODIFIER')
     return {
       all,
-      used: all.filter(({ name }) => own.some(({ columns }) => columns.some(each => each.name === name))),
-      conditions: own.map(({ conditions }) =>
+      used: all.filter(({ name }) =>
+        references.some(({ columns }) => columns.some(each => each.name === name)),
+      ),
+      // The reader repeats its conditions, so a udf in them would be called twice.
+      conditions: references.map(({ conditions }) =>
         conditions.map(condition => condition.own).filter(each => !binder.callsUdf(each)),
       ),
-      nextJoin: own.length > 1 || isSorted ? undefined : await nextJoinOf(first, analysis, planning),
+      // Buckets suit the join of one reader, and would lose an order.
+      nextJoin: references.length > 1 || isSorted ? undefined : await nextJoinOf(first, analysis, planning),
     }
   }
   return await Promise.all(results.map(useOf))
@@ -102,10 +109,10 @@ export async function narrowed(step: Step, use: ResultUse, binder: Binder): Prom
 
 /** Undefined if a reader needs all rows. @throws NotDistributable */
 async function filterOf({ all, conditions }: ResultUse, binder: Binder): Promise<string | undefined> {
-  if (conditions.some(own => own.length === 0)) return undefined
+  if (conditions.some(ofReader => ofReader.length === 0)) return undefined
   const tests = new Set<string>()
-  for (const own of conditions) {
-    const texts = await Promise.all(own.map(each => binder.printExpression(each)))
+  for (const ofReader of conditions) {
+    const texts = await Promise.all(ofReader.map(each => binder.printExpression(each)))
     tests.add(texts.map(text => `TRY(coalesce((${text})::BOOLEAN, false)) IS NOT FALSE`).join(' AND '))
   }
   const filter = [...tests].join(' OR ')

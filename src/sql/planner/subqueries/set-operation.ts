@@ -10,12 +10,24 @@ import { inBranches, type PlanBranch } from './branches.ts'
 import { planModifiers, resultModifiersOf } from '../result-modifiers.ts'
 import { bucketsFor, byKey, hashCut, type PlannerContext } from '../planner-context.ts'
 
-/** Plans the sides concurrently. UNION ALL concatenates their partitions, and other operators hash on whole rows. */
+/**
+ * Plans the sides concurrently. UNION ALL concatenates their partitions. Other operators shuffle both sides by whole
+ * rows, so that equal rows meet in one task.
+ *
+ *   SELECT a FROM t EXCEPT SELECT b FROM u
+ *
+ *   side0, hashed by a: SELECT DISTINCT a::BIGINT FROM t
+ *   side1, hashed by b: SELECT DISTINCT b::BIGINT FROM u
+ *   each task:          FROM side0 EXCEPT FROM side1
+ *
+ * @throws NotDistributable
+ */
 export async function planSetOperation(
   query: SetOperation,
   planning: PlannerContext,
   plan: PlanBranch,
 ): Promise<Step> {
+  // The sides are matched by position below. The rule `union-by-position` has converted those that it can.
   if (query.setop_type === 'UNION_BY_NAME') throw new NotDistributable('it has UNION BY NAME')
   const modifiers = await resultModifiersOf(query, planning.binder)
   const { columns } = modifiers
@@ -81,6 +93,7 @@ function sidesOf(query: Query, top: SetOperation): Query[] {
   return query === top || isLink ? [query.left, query.right].flatMap(side => sidesOf(side, top)) : [query]
 }
 
+/** Casts a side to the types of the result, because equal values have equal hashes only in one type. */
 function asSide(step: Step, columns: TypedColumn[], isDistinct: boolean): Step {
   const items = columns.map(({ name, type }) => `${identifier(name)}::${sqlName(type)}`)
   return {

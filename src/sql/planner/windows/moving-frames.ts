@@ -16,6 +16,12 @@ import type { RangeKeys } from './window-keys.ts'
 /**
  * Halo exchange for lag, lead and small ROWS frames over range-partitioned rows. A first step collects the edge rows of
  * each range. Each task evaluates the windows over its own rows plus the nearest edge rows, then drops the latter.
+ *
+ *   SELECT id, lag(x) OVER (ORDER BY ts) FROM t
+ *
+ *   edges:     (FROM own ORDER BY ts LIMIT 1) UNION ALL (FROM own ORDER BY ts DESC LIMIT 1), with the task's number
+ *   each task: WITH t AS (FROM own UNION ALL <the last edge before it> UNION ALL <the first edge after it>)
+ *              SELECT id, lag(x) OVER (ORDER BY ts, hash(id, ts, x)) FROM t QUALIFY <the row is between its own edges>
  */
 
 /** The view of a task's own range, in both steps. */
@@ -32,7 +38,11 @@ export interface MovingFrames {
   prefix: string
 }
 
-/** @param columns The table's columns in the exchange. @throws NotDistributable */
+/**
+ * @param body The SELECT, without DISTINCT, ORDER BY and LIMIT.
+ * @param columns The table's columns in the shuffle.
+ * @throws NotDistributable
+ */
 export async function movingFrames(
   body: Select,
   { driving, inQuery, inTable }: RangeKeys,
@@ -50,6 +60,7 @@ export async function movingFrames(
       { name: '__is_last', type: BOOLEAN },
     ],
   }
+  // It would collide with the columns that edge rows gain.
   if (columns.some(({ name }) => /^__(?:edge_|is_last)/i.test(name)))
     throw new NotDistributable('a column has a reserved name')
   await binder.declare(view.name, view.columns)
@@ -62,7 +73,7 @@ export async function movingFrames(
     `(SELECT ${names} FROM ${view.name} WHERE __is_last = ${isBefore} AND __edge_part ${isBefore ? '<' : '>'} ${PART_NUMBER} ` +
     `ORDER BY __edge_key ${isBefore ? 'DESC' : 'ASC'} LIMIT ${reach})`
 
-  // The query may have other names for the columns.
+  // The query may have other names for the columns, and needs one for each to compute the same hash of a row.
   const visible = columns.map(column => {
     const found = [...rows.leaves[0]!.columns].find(
       ([, each]) => isOrigin(each) && each.column.name === column.name,

@@ -32,11 +32,19 @@ import { isWorthSampling, rangeKeysOf, type RangeKeys } from './window-keys.ts'
  * Windows whose partitions are too large for one task. Rows are range-partitioned by PARTITION BY and ORDER BY
  * together, and an extra step gives each task what it needs from the other ranges. Keyless windows use the table's own
  * partitions.
+ *
+ *   SELECT sum(x) OVER (ORDER BY ts) FROM t
+ *
+ *   shuffle:    t by sampled ranges of ts
+ *   extra step: sum(x) of each range, or for `lag` and short frames its first and last rows
+ *   each task:  sum(x) OVER (ORDER BY ts) within its range, plus the sums of the earlier ranges
+ *
+ * The table that is partitioned is the driving one. Any others are broadcast.
  */
 
 /** A SELECT with windows and without aggregates. */
 export interface Windowed {
-  /** Without the result modifiers, but with their hidden columns. */
+  /** Without DISTINCT, ORDER BY and LIMIT, but with further columns for the keys that these need. */
   body: Select
   columns: TypedColumn[]
   modifiers: ResultModifiers
@@ -74,12 +82,16 @@ async function rangePlanOf(
   planning: PlannerContext,
 ): Promise<RangePlan | undefined> {
   const spec = sharedSpecOf(windowsOf(body))
-  if (spec === undefined || !isHeavy(weightOfAll(analysis.rows.linear), planning)) return undefined
+  if (spec === undefined) return undefined
+  // Few rows are not worth a sample and the extra step.
+  if (!isHeavy(weightOfAll(analysis.rows.linear), planning)) return undefined
   const keys = await rangeKeysOf(spec, body, analysis, planning)
   const { driving, inTable } = keys
   const isPartitioned = keys.partitions.length > 0
-  if (isPartitioned ? !isWorthSampling(driving, planning) : !isHeavy(weightOfAll([driving]), planning))
-    return undefined
+  const mayOverloadTask = isPartitioned
+    ? isWorthSampling(driving, planning)
+    : isHeavy(weightOfAll([driving]), planning)
+  if (!mayOverloadTask) return undefined
   const source = await scanPlanner.scan(driving)
   const queries =
     keys.kind === 'running'
@@ -94,6 +106,7 @@ async function rangePlanOf(
     : await sampleOf(source, key.join(' || '), planning)
   // Without skew, hash partitioning suffices and needs no extra step.
   if (sample === undefined) return undefined
+  // Tied rows stay in one range, which a frequent key would overload.
   const split =
     !keys.maySplitTies && windowsOf(body).every(maySplitPeers)
       ? withFrequentKeysSplit(sample, planning)
@@ -192,8 +205,9 @@ async function withEdges(
 /** Whether the only result modifier is an ORDER BY that agrees with the order of the ranges. */
 function followsRanges({ driving, terms, maySplitTies }: RangeKeys, windowed: Windowed): boolean {
   const { orders, isDistinct, distinctOn, limit, offset } = windowed.modifiers
-  if (orders.length === 0 || isDistinct || distinctOn.length > 0 || limit !== undefined || offset > 0n)
-    return false
+  const needsOtherRanges = isDistinct || distinctOn.length > 0 || limit !== undefined || offset > 0n
+  if (orders.length === 0 || needsOtherRanges) return false
+  // Further terms would have to order tied rows that are in different tasks.
   if (orders.length > terms.length && maySplitTies) return false
   return orders.slice(0, terms.length).every(({ position, direction }, at) => {
     const item = itemAt(position, windowed)
@@ -212,8 +226,8 @@ function itemAt(position: number, { body, columns, analysis }: Windowed): Expres
   const [first, ...rest] = body.select_list
   const starred = isPlainStar(first!) && analysis.rows.leaves.length === 1
   const items = starred ? rest : body.select_list
-  const isOdd = (each: Expression): boolean => each.class === 'STAR' || isUnnest(each)
-  if (ownExpressions(items).some(isOdd)) return undefined
+  const mayExpand = (each: Expression): boolean => each.class === 'STAR' || isUnnest(each)
+  if (ownExpressions(items).some(mayExpand)) return undefined
   const before = columns.length - items.length
   return position < before ? column(columns[position]!.name) : items[position - before]
 }

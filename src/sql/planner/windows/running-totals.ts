@@ -15,6 +15,13 @@ import type { RangeKeys } from './window-keys.ts'
 /**
  * Running windows as a parallel prefix sum. A first step totals each range of a window partition. Each task then
  * evaluates the windows over its own ranges, and adjusts them by the totals of the others.
+ *
+ *   SELECT id, row_number() OVER (ORDER BY ts) FROM t
+ *
+ *   totals: SELECT <the task's number> AS part, count(*) AS a0 FROM range
+ *   task n: SELECT id, row_number() OVER (ORDER BY ts) + coalesce((SELECT sum(a0) FROM totals WHERE part < n), 0) FROM range
+ *
+ * With PARTITION BY, the totals are grouped and looked up by its keys.
  */
 
 export interface RunningTotals {
@@ -46,12 +53,12 @@ const BY_KEY = new Map<Counted, string>([
 ])
 
 /** The parts of one window as SQL, from which its formula is made. */
-interface Parts {
+interface WindowParts {
   /** The window over the task's own rows. */
-  own: string
+  inTask: string
   ranges: Counted
   /** Its argument, and the sort key of its ORDER BY. */
-  x: string
+  argumentText: string
   order: string
   /** Its PARTITION BY and ORDER BY. */
   over: string
@@ -78,7 +85,7 @@ export async function runningTotals(
   const { partition, order } = keys.inQuery
   const name = catalog.freshName('totals')
   const aggregates: string[] = []
-  const others: Parts['others'] = (total, merge, ranges) => {
+  const others: WindowParts['others'] = (total, merge, ranges) => {
     if (!aggregates.includes(total)) aggregates.push(total)
     const from =
       splitsPeers && BY_KEY.has(ranges)
@@ -93,15 +100,15 @@ export async function runningTotals(
   const formulas = new Map<Expression, Expression>()
   for (const window of windowsOf(body)) {
     const [argument] = argumentsOf(window)
-    const x = argument === undefined ? '*' : await binder.printExpression(argument)
+    const argumentText = argument === undefined ? '*' : await binder.printExpression(argument)
     const only = window.filter_expr ? ` FILTER (${await binder.printExpression(window.filter_expr)})` : ''
     const formula = await formulaOf(window, {
-      own: await binder.printExpression(window),
+      inTask: await binder.printExpression(window),
       ranges: countedBy(window),
-      x,
+      argumentText,
       order,
       over,
-      call: aggregate => `${aggregate}(${x})${only}`,
+      call: aggregate => `${aggregate}(${argumentText})${only}`,
       framed: aggregate => binder.printExpression({ ...window, function_name: aggregate }),
       others,
     })
@@ -112,6 +119,7 @@ export async function runningTotals(
   const head = await binder.parse(
     `SELECT ${partition} AS __key, ${PART_NUMBER}::INTEGER AS __part, ${items.join(', ')} GROUP BY 1`,
   )
+  // The text above is one SELECT, so this only narrows the type.
   if (head?.type !== 'SELECT_NODE') throw new NotDistributable('its windows have no totals')
   const totals: Select = { ...head, from_table: body.from_table, where_clause: body.where_clause }
   const columns = withUniqueNames(await binder.describe(totals))
@@ -142,8 +150,8 @@ async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerCo
 }
 
 /** The window over all ranges. */
-async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
-  const { own, ranges, x, order, over } = parts
+async function formulaOf(window: WindowCall, parts: WindowParts): Promise<string> {
+  const { inTask, ranges, argumentText, order, over } = parts
   const counted = (local: string, total: string, which: Counted): string =>
     `(${local} + coalesce(${parts.others(total, 'sum(__total)', which)}, 0)::BIGINT)`
   const summed = (local: string, total: string): string => {
@@ -161,11 +169,11 @@ async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
     )
   switch (window.type === 'WINDOW_AGGREGATE' ? window.function_name : window.type) {
     case 'WINDOW_ROW_NUMBER':
-      return counted(own, 'count(*)', '<')
+      return counted(inTask, 'count(*)', '<')
     case 'WINDOW_RANK':
-      return counted(own, 'count(*)', 'before')
+      return counted(inTask, 'count(*)', 'before')
     case 'WINDOW_RANK_DENSE':
-      return counted(own, `count(DISTINCT ${order})`, 'before, peers once')
+      return counted(inTask, `count(DISTINCT ${order})`, 'before, peers once')
     case 'WINDOW_PERCENT_RANK':
       return `(${ranked('rank()', 'before')} - 1)::DOUBLE / greatest(${size()} - 1, 1)`
     case 'WINDOW_CUME_DIST':
@@ -188,15 +196,15 @@ async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
         window.type === 'WINDOW_FIRST_VALUE' || window.type === 'WINDOW_LEAD' ? 'arg_min' : 'arg_max'
       const nearest = (value: string): string =>
         parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, ranges)
-      if (window.ignore_nulls) return `coalesce(${own}, ${nearest(x)})`
+      if (window.ignore_nulls) return `coalesce(${inTask}, ${nearest(argumentText)})`
       // Wrapping in a list distinguishes a NULL value from a partition without totals.
-      return `coalesce(${nearest(`[${x}]`)}, [${own}])[1]`
+      return `coalesce(${nearest(`[${argumentText}]`)}, [${inTask}])[1]`
     }
     case 'count':
-      return counted(own, parts.call('count'), ranges)
+      return counted(inTask, parts.call('count'), ranges)
     case 'sum':
     case 'count_if':
-      return summed(own, parts.call(window.function_name))
+      return summed(inTask, parts.call(window.function_name))
     case 'avg':
     case 'mean': {
       const count = counted(await parts.framed('count'), parts.call('count'), ranges)
@@ -205,10 +213,10 @@ async function formulaOf(window: WindowCall, parts: Parts): Promise<string> {
     // `least` and `greatest` would misjudge intervals.
     case 'min':
     case 'bool_and':
-      return `list_min([${own}, ${parts.others(parts.call(window.function_name), 'min(__total)', ranges)}])`
+      return `list_min([${inTask}, ${parts.others(parts.call(window.function_name), 'min(__total)', ranges)}])`
     case 'max':
     case 'bool_or':
-      return `list_max([${own}, ${parts.others(parts.call(window.function_name), 'max(__total)', ranges)}])`
+      return `list_max([${inTask}, ${parts.others(parts.call(window.function_name), 'max(__total)', ranges)}])`
     default:
       throw new NotDistributable(`${window.function_name}() needs its whole partition`)
   }

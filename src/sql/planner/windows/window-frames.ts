@@ -41,6 +41,7 @@ export function sharedSpecOf(windows: readonly WindowCall[]): SharedWindowSpec |
   const kind = windows[0] && kindOf(windows[0])
   const partitions = windows[0]?.partitions ?? []
   const orders = ordered[0]?.orders ?? []
+  // The rows are divided in one order, and exchange either totals or edge rows.
   const agree =
     windows.every(each => kindOf(each) === kind && signature(each.partitions) === signature(partitions)) &&
     ordered.every(each => signature(each.orders) === signature(orders))
@@ -67,20 +68,26 @@ export function isOverAll(window: WindowCall): boolean {
 /** The other ranges whose totals a running window needs. Undefined for other windows. */
 export function contributingRanges(window: WindowCall): RangeComparison | undefined {
   const { type, function_name: name, orders } = window
+  // The ranges do not follow an ORDER BY among the arguments, and several of them may have the same distinct value.
   if (window.arg_orders.length || window.distinct) return undefined
+  // Its formula divides by a constant number of tiles.
   if (type === 'WINDOW_NTILE') return (wholeNumberOf(argumentsOf(window)[0]) ?? 0) > 0 ? '<' : undefined
   if (RANKINGS.has(type)) return '<'
   if (type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') {
+    // The nearest value that is not NULL is one total of a range. A greater offset would need several.
     const isFill = window.ignore_nulls && orders.length > 0 && !window.offset_expr
     return isFill ? (type === 'WINDOW_LAG' ? '<' : '>') : undefined
   }
+  // The formulas cannot take out the rows that EXCLUDE names.
   const ranges = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
   if (type === 'WINDOW_AGGREGATE')
     return TOTALLED.has(name) && argumentsOf(window).length <= 1 ? ranges : undefined
+  // The first or last value of a range is picked by its ORDER BY.
   if (orders.length === 0 || (type !== 'WINDOW_FIRST_VALUE' && type !== 'WINDOW_LAST_VALUE')) return undefined
   const [towards, away] = type === 'WINDOW_FIRST_VALUE' ? (['<', '>'] as const) : (['>', '<'] as const)
   // Forward and backward fill.
   if (window.ignore_nulls) return ranges === away ? away : undefined
+  // The formula always gives the partition's first or last value, whereas a frame without the current row may be empty.
   const hasOwnRow = !window.start_expr && !window.end_expr
   return hasOwnRow && (ranges === towards || ranges === '<>') ? `${towards}=` : undefined
 }
@@ -88,10 +95,13 @@ export function contributingRanges(window: WindowCall): RangeComparison | undefi
 /** How many preceding or following rows a moving window needs. Undefined for other windows. */
 export function reachOf(window: WindowCall): number | undefined {
   const { type, orders, offset_expr: offset } = window
+  // The edges of a range are found by the ORDER BY.
   if (orders.length === 0) return undefined
   let reaches: (number | undefined)[] = [undefined]
+  // With IGNORE NULLS or an order of its own, the wanted row may be any distance away.
   if ((type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') && !window.ignore_nulls && !window.arg_orders.length)
     reaches = [offset ? wholeNumberOf(offset) : 1]
+  // EXCLUDE GROUP and TIES need the ties, which tasks break so that they agree on an order.
   if (FRAMED.has(type) && /^(?:NO_OTHER|CURRENT_ROW)$/.test(window.exclude_clause))
     reaches = [rowsTo(window.start, window.start_expr), rowsTo(window.end, window.end_expr)]
   const reach = Math.max(...reaches.map(each => Math.abs(each ?? Infinity)))

@@ -10,7 +10,14 @@ import { hasSortKey, isHeavy, sortKey, type SortTerm } from '../sampled-ranges.t
 import { overOneTable, type TableOccurrence } from '../scope.ts'
 import type { SharedWindowSpec } from './window-frames.ts'
 
-/** The keys of windows as expressions over the table that is partitioned by them. */
+/**
+ * The keys of windows as expressions over the driving table, which is the one that is partitioned by them.
+ *
+ *   SELECT rank() OVER (PARTITION BY d.shop ORDER BY d.at) FROM (SELECT k AS shop, ts AS at FROM t) d
+ *
+ *   in the query: d.shop and d.at
+ *   in the table: k and ts, by which t is shuffled
+ */
 
 export interface RangeKeys extends SharedWindowSpec {
   driving: TableOccurrence
@@ -30,23 +37,23 @@ export async function rangeKeysOf(
 ): Promise<RangeKeys> {
   const { partitions, orders } = spec
   const { rows } = analysis
+  // Neighbours are picked among the table's rows, before a join could drop or repeat them.
   if (spec.kind === 'moving' && scannedBy(query, analysis) === undefined)
     throw new NotDistributable('its windows look at the neighbours of rows that are joined or computed')
   const expressions = [...partitions, ...orders.map(each => each.expression)]
   const directions = [...partitions.map(() => 'ASC NULLS LAST'), ...orders.map(directionOf)]
   const found = expressions.map(each => overOneTable(each, rows))
   const driving = expressions.length === 0 ? largest(rows.linear, sizeOf) : found[0]?.occurrence
-  if (
-    driving === undefined ||
-    !rows.linear.includes(driving) ||
-    found.some(each => each?.occurrence !== driving)
-  )
+  if (driving === undefined || found.some(each => each?.occurrence !== driving))
     throw new NotDistributable('the keys of its windows are not of one table')
+  // Such as the right side of a LEFT JOIN: each task would add unmatched rows of its own.
+  if (!rows.linear.includes(driving))
+    throw new NotDistributable('the keys of its windows are of a table that cannot be divided')
   if (found.some(each => isComputed(each!)) && scannedBy(query, analysis) === undefined)
     throw new NotDistributable('a key of its windows may fail for rows that the query drops')
   const types = expressions.length === 0 ? [] : await binder.describe(select(expressions, query.from_table))
   if (!types.every(hasSortKey)) throw new NotDistributable('a key of its windows has no sort key')
-  const keysOf = async (some: readonly Expression[]): Promise<RangeKeys['inQuery']> => {
+  const sortKeysOf = async (some: readonly Expression[]): Promise<RangeKeys['inQuery']> => {
     const terms: SortTerm[] = []
     for (const [at, each] of some.entries())
       terms.push({
@@ -60,8 +67,8 @@ export async function rangeKeysOf(
     }
   }
   const terms = found.map((each, at) => ({ own: each!.own, direction: directions[at]! }))
-  const inTable = await keysOf(terms.map(({ own }) => own))
-  return { ...spec, driving, terms, inQuery: await keysOf(expressions), inTable }
+  const inTable = await sortKeysOf(terms.map(({ own }) => own))
+  return { ...spec, driving, terms, inQuery: await sortKeysOf(expressions), inTable }
 }
 
 /** Whether the key is an expression, which may raise an error, as a cast can. */
