@@ -27,22 +27,15 @@ export { PLAIN_VALUE, SharedHandle, type SharedPort, type ShippedHandle } from '
 export { packagesInBytes } from './package-dependency.ts'
 export { distinctDependencies, packageMissing, Packages, usePackagesOf } from './packages/packages.ts'
 export type { PackageDependency } from './package-dependency.ts'
-export {
-  capturesObjects,
-  declaredIn,
-  lateChangeOf,
-  mayReuseObjects,
-  registeredClassesOf,
-} from './syntax/closure-traits.ts'
-export { seemsVolatile, usesUnseenCode } from './syntax/volatility.ts'
 export { secondParameterOf } from './syntax/comparator.ts'
 export { checkLostChanges } from './capture/lost-changes.ts'
-export { assignsCaptured } from './state/assigns-captured.ts'
-export { isGenerator, mayWait } from './syntax/may-wait.ts'
-export { statelessFunction } from './syntax/stateless.ts'
-export { reusableSource } from './syntax/reusable-source.ts'
-export { returnsCollection } from './syntax/sync-result.ts'
-export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
+export { assignsCaptured, capturesObjects, statelessFunction } from './traits/captured-state.ts'
+export { isGenerator, mayWait } from './traits/may-wait.ts'
+export { declaredIn, lateChangeOf, mayReuseObjects, registeredClassesOf } from './traits/object-use.ts'
+export { reusableSource } from './traits/reusable-source.ts'
+export { returnsCollection } from './traits/sync-result.ts'
+export { onlyKeys, tokeniserOf, type Tokeniser } from './traits/tokeniser.ts'
+export { seemsVolatile, usesUnseenCode } from './traits/volatility.ts'
 export type { Comparison, RowCondition } from './analysis/row-condition.ts'
 export { linkClosures, type CaptureTrace } from './capture/link-closures.ts'
 export { childrenOf, memberName } from './syntax/simple-syntax.ts'

@@ -1,5 +1,4 @@
 import { basename } from 'node:path'
-import { decodeClosure } from '../closure-codec.ts'
 import {
   referencesIn,
   type ClosureLinks,
@@ -10,6 +9,7 @@ import {
 import { PLAIN_VALUE } from '../shared-handle.ts'
 import { positionsIn } from '../source-maps.ts'
 import { functionSyntax } from '../syntax/function-syntax.ts'
+import { analysisOf } from '../traits/closure-analysis.ts'
 import type { Interpreter } from './interpreter.ts'
 import {
   LEVELS,
@@ -59,7 +59,7 @@ export class CapturedValues {
 
   /** @param isConstant No function of the job changes a captured object. */
   constructor({ bytes, links, pure }: SerializedFunction, isConstant: boolean, interpreter: Interpreter) {
-    const { root, nodes, links: own } = decodeClosure(bytes)
+    const { root, nodes, links: own } = analysisOf(bytes)
     this.#interpreter = interpreter
     this.#nodes = nodes
     this.#isConstant = isConstant

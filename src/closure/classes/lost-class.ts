@@ -1,6 +1,6 @@
-import { decodeClosure } from '../closure-codec.ts'
 import { jobRefusal } from '../job-refusal.ts'
 import { valueUses } from '../syntax/value-uses.ts'
+import { analysisOf } from '../traits/closure-analysis.ts'
 import { isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
 
 /**
@@ -9,10 +9,10 @@ import { isNativeText, isObject, ownConstructor, textOf } from '../value-shape.t
  * @throws CLOSURE_REFUSED
  */
 export function checkLostClass(type: Function, closure: Uint8Array): void {
-  const { root, nodes } = decodeClosure(closure)
-  const node = root.kind === 'node' ? nodes[root.id] : undefined
-  if (node?.kind !== 'function') return
-  const { members, classes } = valueUses(node.source)
+  const analysis = analysisOf(closure)
+  const fn = analysis.functionAt(analysis.root)
+  if (fn === undefined) return
+  const { members, classes } = valueUses(fn.source)
   for (let at: unknown = type.prototype; isObject(at); at = Object.getPrototypeOf(at)) {
     const owner = ownConstructor(at)
     if (owner === undefined || isNativeText(textOf(owner))) continue

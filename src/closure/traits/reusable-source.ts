@@ -1,9 +1,7 @@
 import type { AnyNode } from 'acorn'
-import { orUndefined } from '../../base/fallbacks.ts'
 import { setBounded } from '../../base/maps.ts'
-import { decodeClosure } from '../closure-codec.ts'
-import type { FunctionNode } from '../closure-graph.ts'
-import { childrenOf, parseProgram } from './simple-syntax.ts'
+import { childrenOf } from '../syntax/simple-syntax.ts'
+import { analysisOrEmpty, type ClosureAnalysis } from './closure-analysis.ts'
 
 const REMEMBERED_MAX = 256
 
@@ -19,20 +17,17 @@ const constructs = new Map<string, boolean>()
  */
 export function reusableSource(closure: Uint8Array): string | undefined {
   return sources.getOrInsertComputed(closure, () => {
-    // Deserialization reports a damaged closure.
-    const nodes = orUndefined(() => decodeClosure(closure).nodes) ?? []
-    const functions = nodes.filter(node => node.kind === 'function')
-    const hasOwnPrototypes = nodes.some(node => 'proto' in node && node.proto?.kind === 'node')
-    if (hasOwnPrototypes || functions.some(mayConstruct)) return { text: undefined }
-    return { text: functions.map(({ source }) => source).join('\n') }
+    const analysis = analysisOrEmpty(closure)
+    const text = analysis.functions.map(({ source }) => source).join('\n')
+    const hasOwnPrototypes = analysis.nodes.some(node => 'proto' in node && node.proto?.kind === 'node')
+    return { text: hasOwnPrototypes || mayConstruct(analysis, text) ? undefined : text }
   }).text
 }
 
-function mayConstruct({ source, form }: FunctionNode): boolean {
-  const text = form === 'method' ? `({${source}})` : `(${source})`
+function mayConstruct(analysis: ClosureAnalysis, text: string): boolean {
   let may = constructs.get(text)
   if (may === undefined) {
-    const program = parseProgram(text)
+    const program = analysis.program()
     may = program === undefined || hasClassOrThis(program)
     setBounded(constructs, text, may, REMEMBERED_MAX)
   }

@@ -1,9 +1,8 @@
 import type { AnyNode, CallExpression, Identifier } from 'acorn'
-import { decodeClosure } from '../closure-codec.ts'
-import type { FunctionNode, Node, Value } from '../closure-graph.ts'
-import { functionProgram, functionSource } from './function-source.ts'
-import { scopesOf, type Variable } from './scopes.ts'
-import { childrenOf, memberName } from './simple-syntax.ts'
+import type { FunctionNode, Value } from '../closure-graph.ts'
+import type { FunctionSyntax } from '../syntax/function-syntax.ts'
+import { childrenOf, memberName } from '../syntax/simple-syntax.ts'
+import { analysisOf, type ClosureAnalysis } from './closure-analysis.ts'
 
 /**
  * Proves from its syntax that a function over a partition returns a *collection*: an array, map, set or synchronous
@@ -27,16 +26,14 @@ const STEPS_MAX = 200
 
 /** The closure's arguments must be collections or numbers. */
 export function returnsCollection(closure: Uint8Array): boolean {
-  const { root, nodes } = decodeClosure(closure)
-  return new Proof(nodes).capturedReturns(root, () => true)
+  const analysis = analysisOf(closure)
+  return new Proof(analysis).capturedReturns(analysis.root, () => true)
 }
 
 /** What is known inside one call of a function. */
 interface Frame {
   captures: FunctionNode['captures']
-  /** The variable that each identifier refers to; null for a free one. */
-  variables: ReadonlyMap<Identifier, Variable | null>
-  reassigned: ReadonlySet<Variable | null>
+  variables: FunctionSyntax['variables']
   /** The parameters that got a collection. */
   collections: readonly AnyNode[]
 }
@@ -45,24 +42,20 @@ interface Frame {
 type ArgumentTest = (position: number) => boolean
 
 class Proof {
-  readonly #nodes: readonly Node[]
+  readonly #analysis: ClosureAnalysis
   #steps = 0
 
-  constructor(nodes: readonly Node[]) {
-    this.#nodes = nodes
+  constructor(analysis: ClosureAnalysis) {
+    this.#analysis = analysis
   }
 
   capturedReturns(value: Value, isGiven: ArgumentTest): boolean {
-    const fn = value.kind === 'node' ? this.#nodes[value.id] : undefined
-    if (fn?.kind !== 'function') return false
-    const source = functionSource(fn.source)
-    const { scopes } = scopesOf(functionProgram(source))
-    const references = scopes.flatMap(scope => scope.references)
-    const writes = references.filter(reference => reference.isWrite() && reference.init !== true)
-    return this.#returns(scopes.find(({ type }) => type === 'function')?.block, isGiven, {
+    const fn = this.#analysis.functionAt(value)
+    const parsed = this.#analysis.syntaxAt(value)
+    if (fn === undefined || parsed === undefined) return false
+    return this.#returns(parsed.syntax, isGiven, {
       captures: fn.captures,
-      variables: new Map(references.map(({ identifier, resolved }) => [identifier, resolved])),
-      reassigned: new Set(writes.map(({ resolved }) => resolved)),
+      variables: parsed.variables,
       collections: [],
     })
   }
@@ -97,8 +90,7 @@ class Proof {
     const isGiven: ArgumentTest = position =>
       given.every(({ type }) => type !== 'SpreadElement') && this.#isCollection(given[position], frame)
     if (callee.type !== 'Identifier') return this.#returns(callee, isGiven, frame)
-    if (frame.variables.get(callee) !== null)
-      return this.#returns(definitionOf(callee, frame), isGiven, frame)
+    if (frame.variables.has(callee)) return this.#returns(definitionOf(callee, frame), isGiven, frame)
     const capture = frame.captures.find(({ name }) => name === callee.name)
     return capture?.assigned === false && this.capturedReturns(capture.value, isGiven)
   }
@@ -111,9 +103,10 @@ function returnedIn(node: AnyNode): AnyNode[] {
 }
 
 /** The initial value, function or parameter that a local variable stands for, if it is never reassigned. */
-function definitionOf(identifier: Identifier, { variables, reassigned }: Frame): AnyNode | undefined {
+function definitionOf(identifier: Identifier, { variables }: Frame): AnyNode | undefined {
   const variable = variables.get(identifier)
-  if (!variable || variable.defs.length !== 1 || reassigned.has(variable)) return undefined
+  if (variable?.defs.length !== 1) return undefined
+  if (variable.references.some(reference => reference.isWrite() && reference.init !== true)) return undefined
   const { name, node } = variable.defs[0]!
   if (node.type === 'VariableDeclarator') return node.id === name ? (node.init ?? undefined) : undefined
   if (!('params' in node)) return undefined
@@ -123,6 +116,6 @@ function definitionOf(identifier: Identifier, { variables, reassigned }: Frame):
 /** Such as `Array.from`. The first name is empty unless it is a global's. */
 function globalName(node: AnyNode, frame: Frame): string {
   if (node.type === 'MemberExpression') return `${globalName(node.object, frame)}.${memberName(node)}`
-  if (node.type !== 'Identifier' || frame.variables.get(node) !== null) return ''
+  if (node.type !== 'Identifier' || frame.variables.has(node)) return ''
   return frame.captures.some(({ name }) => name === node.name) ? '' : node.name
 }

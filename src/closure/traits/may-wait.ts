@@ -1,6 +1,5 @@
-import { decodeClosure } from '../closure-codec.ts'
-import { functionSource } from './function-source.ts'
-import { functionSyntax } from './function-syntax.ts'
+import { functionSource } from '../syntax/function-source.ts'
+import { analysisOf } from './closure-analysis.ts'
 
 /** The globals and the modules of Node through which a function reaches a service, a process or a timer. */
 const GLOBALS = /^(?:fetch|WebSocket|EventSource|setTimeout|setInterval|Atomics|globalThis|require)$/
@@ -8,14 +7,14 @@ const MODULES = /^(?:node:)?(?:https?|http2|net|tls|dgram|dns|child_process|work
 
 /** Whether a closure, or a function that it captures, names one of these or a package. Otherwise it only computes. */
 export function mayWait(closure: Uint8Array): boolean {
-  return namesOutside(decodeClosure(closure))
+  const { root, nodes } = analysisOf(closure)
+  return namesOutside([root, nodes])
 }
 
 /** Whether a call of it returns at once, and does its work while the result is read. */
 export function isGenerator(closure: Uint8Array): boolean {
-  const { root, nodes } = decodeClosure(closure)
-  const node = root.kind === 'node' ? nodes[root.id] : undefined
-  return node?.kind === 'function' && functionSyntax(node.source)?.syntax.generator === true
+  const analysis = analysisOf(closure)
+  return analysis.syntaxAt(analysis.root)?.syntax.generator === true
 }
 
 function namesOutside(part: unknown): boolean {

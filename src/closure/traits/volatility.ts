@@ -1,7 +1,6 @@
 import type { AnyNode } from 'acorn'
-import { decodeClosure } from '../closure-codec.ts'
-import { programOf } from './closure-traits.ts'
-import { childrenOf } from './simple-syntax.ts'
+import { childrenOf } from '../syntax/simple-syntax.ts'
+import { analysisOf } from './closure-analysis.ts'
 
 /** The functions that read a clock or draw random numbers, with their owner where the name alone says too little. */
 const VOLATILE = new Set([
@@ -18,14 +17,15 @@ const VOLATILE = new Set([
 
 /** Whether a serialized closure names or captures such a function. The code of packages is not examined. */
 export function seemsVolatile(closure: Uint8Array): boolean {
-  const { root, nodes } = decodeClosure(closure)
-  const syntax = programOf(nodes)
-  return capturesVolatile([root, nodes]) || syntax === undefined || namesVolatile(syntax)
+  const analysis = analysisOf(closure)
+  if (capturesVolatile([analysis.root, analysis.nodes])) return true
+  const program = analysis.program()
+  return program === undefined || namesVolatile(program)
 }
 
 /** Whether a serialized closure uses a package, or a value that workers get by running a module. */
 export function usesUnseenCode(closure: Uint8Array): boolean {
-  return decodeClosure(closure).nodes.some(({ kind }) => kind === 'package' || kind === 'imported')
+  return analysisOf(closure).nodes.some(({ kind }) => kind === 'package' || kind === 'imported')
 }
 
 /** In a closure's graph, each global, built-in or imported value has a `path`. */

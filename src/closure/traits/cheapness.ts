@@ -1,6 +1,6 @@
-import { parse, type AnyNode } from 'acorn'
-import { orUndefined } from '../../base/fallbacks.ts'
-import { childrenOf, decodeClosure } from '../../closure/index.ts'
+import type { AnyNode } from 'acorn'
+import { childrenOf } from '../syntax/simple-syntax.ts'
+import { analysisOf } from './closure-analysis.ts'
 
 /** A larger closure may hold a list that each call searches. */
 const CLOSURE_BYTES_MAX = 16 * 1024
@@ -22,15 +22,15 @@ const ALLOCATING = new Set(['repeat', 'Array'])
 /** Whether a serialized closure is evidently cheap: it only passes over its arguments, with standard functions. */
 export function seemsCheap(closure: Uint8Array): boolean {
   if (closure.length > CLOSURE_BYTES_MAX) return false
-  const { root, nodes } = decodeClosure(closure)
+  const analysis = analysisOf(closure)
+  const { root, nodes } = analysis
   if (root.kind === 'global') return QUICK.has(root.path.at(-1) ?? '')
   const [only, other] = nodes.filter(({ kind }) => !DATA.has(kind))
-  if (only?.kind !== 'function' || other !== undefined) return false
+  if (only?.kind !== 'function' || only.form === 'method' || other !== undefined) return false
   if (only.captures.some(({ value }) => value.kind === 'builtin')) return false
-  const [statement] = orUndefined(() => parse(`(${only.source})`, { ecmaVersion: 'latest' }).body) ?? []
-  if (statement?.type !== 'ExpressionStatement') return false
+  const fn = analysis.syntaxAt(root)?.syntax
   const capturesData = nodes.length > 1
-  return childrenOf(statement.expression).every(node => isQuick(node, !capturesData))
+  return fn !== undefined && childrenOf(fn).every(node => isQuick(node, !capturesData))
 }
 
 /** @param mayIterate A callback or a for-of loop is allowed, but none inside it. */

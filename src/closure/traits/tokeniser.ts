@@ -1,8 +1,9 @@
 import type { AnyNode } from 'acorn'
 import type { FunctionNode } from '../closure-graph.ts'
-import { functionNode } from './function-source.ts'
-import { callOf, memberName, namesOf, resultOf, simpleArrow } from './simple-syntax.ts'
-import { statelessFunction } from './stateless.ts'
+import type { FunctionSyntax } from '../syntax/function-syntax.ts'
+import { callOf, memberName, namesOf, resultOf, simpleArrow } from '../syntax/simple-syntax.ts'
+import { statelessFunction } from './captured-state.ts'
+import { analysisOf } from './closure-analysis.ts'
 
 /** Describes a function that only splits text into words, such as `line => line.toLowerCase().match(/\w+/g) ?? []`. */
 export interface Tokeniser {
@@ -42,7 +43,7 @@ export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
   const node = statelessFunction(closure)
   if (node === undefined || !mayCut(node)) return undefined
   const textOf = ({ start, end }: AnyNode): string => node.source.slice(start, end)
-  const fn = functionNode(node.source)
+  const fn = rootTree(closure)
   if (fn === undefined || fn.async || fn.generator || fn.params.length !== 1) return undefined
   const parameter = fn.params[0]!
   const result = resultOf(fn)
@@ -61,7 +62,7 @@ export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
 /** Whether a function is `word => [word, 1]`, with any literal. */
 export function onlyKeys(closure: Uint8Array): boolean {
   const node = statelessFunction(closure)
-  const fn = node?.form === 'expression' ? simpleArrow(functionNode(node.source)) : undefined
+  const fn = node?.form === 'expression' ? simpleArrow(rootTree(closure)) : undefined
   if (fn?.parameter.type !== 'Identifier' || fn.result.type !== 'ArrayExpression') return false
   const [key, value, ...more] = fn.result.elements
   return (
@@ -70,6 +71,11 @@ export function onlyKeys(closure: Uint8Array): boolean {
     value?.type === 'Literal' &&
     more.length === 0
   )
+}
+
+function rootTree(closure: Uint8Array): FunctionSyntax['syntax'] | undefined {
+  const analysis = analysisOf(closure)
+  return analysis.syntaxAt(analysis.root)?.syntax
 }
 
 function mayCut({ form, captures, source }: FunctionNode): boolean {
