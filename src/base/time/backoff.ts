@@ -25,6 +25,12 @@ export class RetryBudget {
 
 const processBudget = new RetryBudget()
 
+/** The delay after this many earlier retries: `first`, doubled for each of them, and at most `max`. It has no jitter. */
+export function exponentialBackoff(first: number, retries: number, max = Infinity): number {
+  // The power must stay finite, because zero times infinity is NaN.
+  return Math.min(first * 2 ** Math.min(retries, 32), max)
+}
+
 export interface BackoffOptions {
   /** The first delay. Each further one is twice as long. */
   minMs: number
@@ -44,7 +50,7 @@ export class Backoff {
   /** Counts a retry, and returns the delay before it. */
   nextMs(): number {
     const { minMs, maxMs } = this.#options
-    const delayMs = Math.min(minMs * 2 ** Math.min(this.#retries++, 30), maxMs)
+    const delayMs = exponentialBackoff(minMs, this.#retries++, maxMs)
     const jitter = 1 - Math.random() / 2
     return jitter * Math.max(delayMs, processBudget.take(performance.now(), slowdown()))
   }

@@ -1,4 +1,5 @@
 import type { BlockId, PeerId } from '../../base/index.ts'
+import { exponentialBackoff } from '../../base/time/backoff.ts'
 
 /** The interval of probes, as a multiple of the retry delay. */
 const PROBE_RETRIES = 30
@@ -38,9 +39,9 @@ export class FullDisks {
 
   add(copy: RefusedCopy, nowMs: number): void {
     const last = this.#released.get(copy.to)
-    const isRefill = last !== undefined && nowMs - last.atMs < this.#probeMs * 2 ** REFILLS_MAX
+    const isRefill = last !== undefined && nowMs - last.atMs < exponentialBackoff(this.#probeMs, REFILLS_MAX)
     const refills = isRefill ? Math.min(last.refills + 1, REFILLS_MAX) : 0
-    this.#full.set(copy.to, { copy, probeAtMs: nowMs + this.#probeMs * 2 ** refills, refills })
+    this.#full.set(copy.to, { copy, probeAtMs: nowMs + exponentialBackoff(this.#probeMs, refills), refills })
   }
 
   release(peer: PeerId, nowMs: number): void {

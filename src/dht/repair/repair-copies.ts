@@ -1,4 +1,4 @@
-import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
+import { exponentialBackoff, invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { copyDeadlineMs, type RepairOptions } from '../config.ts'
 import type { Delays } from './repair-queue.ts'
 import { StreamLimits } from './stream-limits.ts'
@@ -114,7 +114,7 @@ export class RepairCopies {
     const key = copyKey(blockId, to)
     this.#copies.delete(key)
     const failures = (this.#backoff.get(key)?.failures ?? 0) + 1
-    const waitMs = this.#options.retryMs * 2 ** Math.min(failures - 1, BACKOFF_MAX)
+    const waitMs = exponentialBackoff(this.#options.retryMs, Math.min(failures - 1, BACKOFF_MAX))
     this.#backoff.set(key, { failures, untilMs: nowMs + waitMs })
     return copy
   }

@@ -1,4 +1,4 @@
-import { invariant, type PeerId } from '../../base/index.ts'
+import { exponentialBackoff, invariant, type PeerId } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 
 interface Flapper {
@@ -46,9 +46,8 @@ export class MemberQuarantine {
     if (!flapper.quarantined && flapper.flapsAtMs.length < flapTurns) return false
     const entered = !flapper.quarantined
     flapper.quarantined = true
-    flapper.untilMs = nowMs + Math.min(quarantineMaxMs, quarantineMs * 2 ** flapper.quarantines)
-    // Caps the exponent, so that the power stays finite.
-    flapper.quarantines = Math.min(flapper.quarantines + 1, 32)
+    flapper.untilMs = nowMs + exponentialBackoff(quarantineMs, flapper.quarantines, quarantineMaxMs)
+    flapper.quarantines += 1
     return entered
   }
 

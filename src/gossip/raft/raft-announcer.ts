@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../base/time/backoff.ts'
 import type { RaftContext } from './raft-context.ts'
 
 /** Cap on the backoff of announcements, in multiples of `announceMs`. */
@@ -25,7 +26,7 @@ export class RaftAnnouncer {
 
   announceIfDue(): void {
     const { nowMs, options, log, out, hasTree } = this.#context
-    const factor = Math.min(2 ** Math.max(this.#repeats - 1, 0), BACKOFF_FACTOR_MAX)
+    const factor = exponentialBackoff(1, Math.max(this.#repeats - 1, 0), BACKOFF_FACTOR_MAX)
     if (nowMs < this.#lastMs + factor * options.announceMs) return
     this.#lastMs = nowMs
     this.#repeats++

@@ -1,4 +1,4 @@
-import { invariant, type PeerId, type Random } from '../../base/index.ts'
+import { exponentialBackoff, invariant, type PeerId, type Random } from '../../base/index.ts'
 import { realTimeOf, type RaftContext } from './raft-context.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRole } from './raft-types.ts'
@@ -364,7 +364,7 @@ export class RaftElection {
   /** Restarts the election timer, randomized to avoid split votes (thesis §3.4). */
   #resetTimer(): void {
     const factor =
-      this.#role === 'candidate' ? Math.min(2 ** (this.#failedCampaigns - 1), BACKOFF_FACTOR_MAX) : 1
+      this.#role === 'candidate' ? exponentialBackoff(1, this.#failedCampaigns - 1, BACKOFF_FACTOR_MAX) : 1
     // Only a first candidacy is repeated early. If the rival has won by then, the pre-vote fails and does no harm.
     const mayBeSplit = this.#role === 'candidate' && this.#isContested && factor === 1
     const { awakeMs, slowdown } = this.#context

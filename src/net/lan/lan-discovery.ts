@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { Socket } from 'node:dgram'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isStartable, stop, type PeerDiscovery } from '@libp2p/interface'
-import { sleep, toWire, type Logger, type MeshId } from '../../base/index.ts'
+import { exponentialBackoff, sleep, toWire, type Logger, type MeshId } from '../../base/index.ts'
 import { MDNS } from '../config.ts'
 import { DiscoveredAddresses, privateIpv4 } from './discovered-addresses.ts'
 import type { PeerTransport } from '../libp2p/peer-transport.ts'
@@ -48,16 +48,17 @@ export class LanDiscovery implements AsyncDisposable {
     const { transport, isLost } = this.#init
     const { signal } = this.#stopped
     let known = ''
-    let pauseMs: number = MDNS.queryRetryMs
+    let retries = 0
     let askAtMs = 0
     while (!signal.aborted) {
       const own = [...new Set(transport.listening().flatMap(address => privateIpv4(address) ?? []))]
       const hasMoved = own.join() !== known
-      if (hasMoved || !isLost()) pauseMs = MDNS.queryRetryMs
+      if (hasMoved || !isLost()) retries = 0
+      const pauseMs = exponentialBackoff(MDNS.queryRetryMs, retries, MDNS.queryRetryMaxMs)
       if (hasMoved || (isLost() && performance.now() >= askAtMs)) {
         known = own.join()
         askAtMs = performance.now() + pauseMs
-        pauseMs = Math.min(pauseMs * 2, MDNS.queryRetryMaxMs)
+        retries += 1
         await this.#query(own.slice(0, MDNS.addressesMax)).catch((error: unknown) => this.#warn(error))
       } else askAtMs = Math.min(askAtMs, performance.now() + pauseMs)
       await sleep(isLost() ? MDNS.lostCheckMs : MDNS.checkMs, { signal }).catch(() => {})

@@ -1,4 +1,5 @@
 import {
+  exponentialBackoff,
   hasCode,
   ShoalError,
   shuffled,
@@ -68,7 +69,7 @@ export class Attachment implements Disposable {
   #epoch = 0
   /** Uses the wall clock, which advances while the machine sleeps. */
   #checked = { atMs: Date.now(), done: Promise.resolve() }
-  #discoverRetryMs = DISCOVER_RETRY_MS
+  #discoverRetries = 0
   readonly #disposed = new AbortController()
   readonly #onMoved: (() => void)[] = []
 
@@ -242,7 +243,7 @@ export class Attachment implements Disposable {
     this.#peer = peer
     this.#isLost = this.#stopping.has(peer)
     this.#epoch += 1
-    this.#discoverRetryMs = DISCOVER_RETRY_MS
+    this.#discoverRetries = 0
     this.#scheduleDiscovery(DISCOVER_AFTER_MS)
     for (const listener of this.#onMoved) listener()
   }
@@ -341,9 +342,7 @@ export class Attachment implements Disposable {
   #discoveryDelayMs(): number {
     const isOther = (address: string): boolean => !address.includes(this.#peer)
     if (this.#discovered.some(addresses => addresses.some(isOther))) return DISCOVER_INTERVAL_MS
-    const pauseMs = this.#discoverRetryMs
-    this.#discoverRetryMs = Math.min(pauseMs * 2, DISCOVER_INTERVAL_MS)
-    return pauseMs
+    return exponentialBackoff(DISCOVER_RETRY_MS, this.#discoverRetries++, DISCOVER_INTERVAL_MS)
   }
 }
 

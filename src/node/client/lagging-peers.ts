@@ -1,4 +1,4 @@
-import { sleep, systemClock, type AbortOptions } from '../../base/index.ts'
+import { exponentialBackoff, sleep, systemClock, type AbortOptions } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { missesLeader, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
 
@@ -24,8 +24,10 @@ export async function markLagging(
   const endMs = systemClock.nowMs() + catchUpMs
   let latest: ReportedPeer[] = peers
   let askedMs = systemClock.nowMs()
-  for (let pauseMs = FIRST_PAUSE_MS; latest.some(needsRecheck) && askedMs < endMs; pauseMs *= 2) {
-    await sleep(Math.max(0, Math.min(pauseMs, endMs - systemClock.nowMs())), { signal })
+  for (let retries = 0; latest.some(needsRecheck) && askedMs < endMs; retries++) {
+    await sleep(Math.max(0, exponentialBackoff(FIRST_PAUSE_MS, retries, endMs - systemClock.nowMs())), {
+      signal,
+    })
     askedMs = systemClock.nowMs()
     const asked = new Set(latest.filter(peer => needsRecheck(peer) || peer.peerId === status.leader))
     const answers = await poll(Array.from(asked, ({ peerId }) => peerId))

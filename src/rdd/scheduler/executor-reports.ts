@@ -145,7 +145,7 @@ export class ExecutorReports {
         break
       case 'returned':
         if (attempt === undefined) break
-        executor.recallBackoffMs = 0
+        executor.emptyRecalls = 0
         // This leader's counters exclude attempts of earlier terms.
         if (id.term === term) job.countReturn(task, peer)
         job.requeue(task)

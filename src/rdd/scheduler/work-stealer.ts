@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../base/time/backoff.ts'
 import { SCHEDULER } from '../config.ts'
 import { isFree, type ExecutorState } from './state/executor-capacity.ts'
 import type { JobState } from './state/job-state.ts'
@@ -49,11 +50,8 @@ export class WorkStealer {
       if (executor.nextRecallMs <= nowMs) {
         const idsOf = this.#movable(executor, starvedJobs, nowMs)
         // Back off: tasks that it does not return have started, or are blocked on their requester.
-        executor.recallBackoffMs = Math.min(
-          Math.max(SCHEDULER.idleMs, 2 * executor.recallBackoffMs),
-          SCHEDULER.recallBackoffMaxMs,
-        )
-        executor.nextRecallMs = nowMs + executor.recallBackoffMs
+        executor.nextRecallMs =
+          nowMs + exponentialBackoff(SCHEDULER.idleMs, executor.emptyRecalls++, SCHEDULER.recallBackoffMaxMs)
         if (idsOf.size > 0) left -= backlogOf(executor)
         for (const [jobId, ids] of idsOf) effects.push({ type: 'recall-tasks', peer, jobId, ids })
       }

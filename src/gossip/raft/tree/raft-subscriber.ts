@@ -1,4 +1,4 @@
-import { invariant, type PeerId } from '../../../base/index.ts'
+import { exponentialBackoff, invariant, type PeerId } from '../../../base/index.ts'
 import { parentsOf } from './parents-of.ts'
 import { realTimeOf, type RaftContext } from '../raft-context.ts'
 import type { RaftElection } from '../raft-election.ts'
@@ -139,7 +139,11 @@ export class RaftSubscriber {
 
   get #giveUpAtMs(): number {
     const { learnerHeartbeatMs, electionMaxMs } = this.#context.options
-    const factor = Math.min(2 ** Math.floor(this.#failures / this.#parents.length), BACKOFF_FACTOR_MAX)
+    const factor = exponentialBackoff(
+      1,
+      Math.floor(this.#failures / this.#parents.length),
+      BACKOFF_FACTOR_MAX,
+    )
     return Math.min(
       this.#heardMs + 2 * learnerHeartbeatMs * factor,
       this.#informedMs + electionMaxMs * factor,

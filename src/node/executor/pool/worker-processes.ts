@@ -9,7 +9,7 @@ import type { WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import { WorkerMemoryMachine } from './worker-memory.machine.ts'
 import { killProcess, startWorkerProcess } from './worker-process.ts'
 import type { WorkerThreadsOptions } from './worker-threads.ts'
-import { sleep, slowdown } from '../../../base/index.ts'
+import { exponentialBackoff, sleep, slowdown } from '../../../base/index.ts'
 
 const MIB = 2 ** 20
 /** The interval of memory checks while tasks run. It matches that of the workers' reports. */
@@ -101,7 +101,7 @@ export class WorkerProcesses implements TaskHosts {
             (isLarge ? undefined : this.#takeSpare()) ?? startWorkerProcess(heapMb, this.#options.totalBytes)
         } catch (error) {
           this.#failedStarts += 1
-          const pauseMs = Math.min(START_PAUSE_MS * 2 ** (this.#failedStarts - 1), START_PAUSE_MAX_MS)
+          const pauseMs = exponentialBackoff(START_PAUSE_MS, this.#failedStarts - 1, START_PAUSE_MAX_MS)
           return new FailedStart(String(error), pauseMs, linkEvents)
         }
         const link = new ProcessLink(

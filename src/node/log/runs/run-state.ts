@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../../base/time/backoff.ts'
 import { type RunRecord } from '../../messages/run-messages.ts'
 import { RUN_LIMITS } from '../../run-config.ts'
 
@@ -26,7 +27,7 @@ export function startsAtMs(run: RunRecord): number | undefined {
   const end = run.attempts.at(-1)?.end
   if (end?.outcome !== 'failed') return 0
   return (
-    end.atMs + Math.min(RUN_LIMITS.retryMs * 2 ** (countOutcomes(run, 'failed') - 1), RUN_LIMITS.retryMaxMs)
+    end.atMs + exponentialBackoff(RUN_LIMITS.retryMs, countOutcomes(run, 'failed') - 1, RUN_LIMITS.retryMaxMs)
   )
 }
 

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { truncate } from '../../../base/printable.ts'
+import { exponentialBackoff } from '../../../base/time/backoff.ts'
 import { humanMs } from '../../../base/units.ts'
 import { ASYNC_CALLS } from '../../config.ts'
 import { retryAfterMs } from './retry-after.ts'
@@ -17,7 +18,7 @@ const SHOWN_CHARS_MAX = 400
  * @param random In [0, 1).
  */
 export function backoffMs(tries: number, random: number): number {
-  return (Math.min(FIRST_WAIT_MS * 2 ** (tries - 1), WAIT_MS_MAX) * (1 + random)) / 2
+  return (exponentialBackoff(FIRST_WAIT_MS, tries - 1, WAIT_MS_MAX) * (1 + random)) / 2
 }
 
 /** Names a Retry-After that is too long to be obeyed, if the error has one. */

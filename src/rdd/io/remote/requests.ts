@@ -1,6 +1,7 @@
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
+import { exponentialBackoff } from '../../../base/time/backoff.ts'
 import { REMOTE } from './config.ts'
 
 /** Retries and errors of requests. An HTTP client's error is never kept as a cause, because it holds URLs and keys. */
@@ -78,7 +79,7 @@ export class RequestAttempts {
       throw outage(this.#path, `${failure.message}; gave up after ${this.#tries} attempts`)
     const pauseMs = Math.max(
       failure.retryAfterMs,
-      REMOTE.retryMs * 2 ** (this.#tries - 1) * (0.5 + Math.random()),
+      exponentialBackoff(REMOTE.retryMs, this.#tries - 1) * (0.5 + Math.random()),
     )
     await sleep(Math.min(pauseMs, REMOTE.retryMaxMs), { signal: this.#signal })
   }

@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/errors.ts'
+import { exponentialBackoff } from '../../../base/time/backoff.ts'
 
 /**
  * Commits one write at most once, with optimistic concurrency control. The commit is staged as a pending file next to
@@ -145,7 +146,7 @@ export class CommitMachine {
   #failed(request: CommitRequest, error: unknown, isTransient: boolean): CommitEffect {
     if (request.type === 'publish') this.#inDoubt = { error }
     if (isTransient && this.#tries < COMMIT.triesMax)
-      return { request, pauseMs: COMMIT.firstPauseMs * 2 ** (this.#tries++ - 1) }
+      return { request, pauseMs: exponentialBackoff(COMMIT.firstPauseMs, this.#tries++ - 1) }
     if (request.type === 'wait' || request.type === 'reserve') return this.#validate()
     if (request.type === 'discard') return this.#end(this.#abortOutcome)
     if (request.type === 'withdraw') return this.#undecided()

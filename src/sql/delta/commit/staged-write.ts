@@ -3,6 +3,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
 import { SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { exponentialBackoff } from '../../../base/time/backoff.ts'
 import { MANIFESTS, type WrittenFile } from '../../../rdd/plan/inputs/sink-chunks.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
@@ -124,7 +125,7 @@ export class StagedWrite implements Disposable {
         return await request()
       } catch (error) {
         if (tries === COMMIT.triesMax || !isTransient(error)) throw error
-        await sleep(COMMIT.firstPauseMs * 2 ** (tries - 1), this.#options)
+        await sleep(exponentialBackoff(COMMIT.firstPauseMs, tries - 1), this.#options)
       }
     }
   }
