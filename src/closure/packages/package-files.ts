@@ -96,8 +96,8 @@ export function findPackage(
 }
 
 /**
- * Finds the file that `name/subpath` stands for, as Node resolves it. The package `resolve.exports` does not: it ranks
- * patterns by their length, and gives up at a nested condition without a match.
+ * Finds the file that `name/subpath` stands for, as Node resolves it, without touching the disk if the package has
+ * `exports`. Libraries that resolve as Node does take ten times as long, and a search may try thousands of subpaths.
  * @param subpath '.' or './…'
  * @returns undefined when the package does not export the subpath
  */
