@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { align, BATCH_BYTES_MAX } from './batch-format.ts'
+import { align, BATCH_BYTES_MAX, MAGIC, VERSION } from './batch-format.ts'
 
 /** `reset` drops a larger buffer, so that one huge batch does not pin it for the life of the thread. */
 const RETAINED_BYTES_MAX = 16 << 20
@@ -198,4 +198,14 @@ export class ByteWriter {
     this.#buffer = buffer
     this.#view = new DataView(buffer.buffer)
   }
+}
+
+/** Begins a batch of this many rows. The caller fills in its size at the end. */
+export function writeBatchHeader(writer: ByteWriter, count: number): void {
+  writer.uint16(MAGIC)
+  writer.byte(VERSION)
+  writer.byte(0)
+  writer.uint32(0)
+  writer.uint32(count)
+  writer.uint32(0)
 }

@@ -7,13 +7,12 @@ import {
   COLUMN_DEPTH_MAX,
   HEADER_BYTES,
   LIST_VALUES_MAX,
-  MAGIC,
   OBJECT_NAMES_MAX,
   TEXT,
   TUPLE_ARITY_MAX,
   VERSION,
 } from './batch-format.ts'
-import { ByteWriter } from './byte-writer.ts'
+import { ByteWriter, writeBatchHeader } from './byte-writer.ts'
 import { writeTagged } from './tagged/encode-tagged.ts'
 import { hasHiddenProperties, hasNamedProperties, isBare } from './extra-properties.ts'
 import { asArray, type ColumnValues } from './column-builder.ts'
@@ -111,12 +110,7 @@ function begin(start: number, count: number): void {
   if (count > BATCH_ROWS_MAX) throw new RangeError(`${count} rows do not fit one batch`)
   writer.rewind(start)
   version = VERSION
-  writer.uint16(MAGIC)
-  writer.byte(VERSION)
-  writer.byte(0)
-  writer.uint32(0)
-  writer.uint32(count)
-  writer.uint32(0)
+  writeBatchHeader(writer, count)
   if (writer.length !== start + HEADER_BYTES)
     throw new RangeError('the header has another size than it claims')
 }

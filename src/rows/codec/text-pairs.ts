@@ -1,6 +1,6 @@
-import { align, BATCH_BYTES_MAX, COLUMN, MAGIC, malformed, TEXT, VERSION } from './batch-format.ts'
+import { align, BATCH_BYTES_MAX, COLUMN, malformed, TEXT } from './batch-format.ts'
 import type { BatchReader } from './batch-reader.ts'
-import { ByteWriter } from './byte-writer.ts'
+import { ByteWriter, writeBatchHeader } from './byte-writer.ts'
 import { batchesOf } from './row-decoder.ts'
 import type { TextColumn } from './text-column.ts'
 
@@ -52,12 +52,7 @@ const writer = new ByteWriter(1 << 20)
 /** Encodes one batch of at most 8192 rows, byte-identical to encoding the strings. */
 export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array {
   writer.reset()
-  writer.uint16(MAGIC)
-  writer.byte(VERSION)
-  writer.byte(0)
-  writer.uint32(0)
-  writer.uint32(count)
-  writer.uint32(0)
+  writeBatchHeader(writer, count)
   writer.byte(COLUMN.tuple)
   writer.byte(2)
   writeTexts(writer, keys, count)

@@ -1,7 +1,7 @@
 import { appendFile, mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { InputVersion, TaskId } from '../../../rdd/index.ts'
+import type { InputVersion, SealedOutput, TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
@@ -27,15 +27,6 @@ export interface ResultFile {
   sizeBytes: number
   checksum: number
   updates?: Uint8Array
-}
-
-export interface SealedDescription {
-  jobId: string
-  id: TaskId
-  shuffle?: { key: string; map: number }
-  checksum: number
-  sizeBytes: number
-  inputs?: InputVersion
 }
 
 interface MapOutputSeal {
@@ -271,7 +262,7 @@ export class OutputStore {
     return this.#sealed.entries.has(resultKey(jobId, partition))
   }
 
-  list(): SealedDescription[] {
+  list(): SealedOutput[] {
     return [...this.#sealed.entries.values()].map(({ jobId, id, shuffle, checksum, sizeBytes, inputs }) => ({
       jobId,
       id,

@@ -19,10 +19,7 @@ export function mergedAsTree(
   let count = partitions
   while (count > scale + Math.ceil(count / scale)) {
     const groups = Math.floor(count / scale)
-    const grouped = builtin('inGroups', [], [count, groups])
-    const keyed = steps(merged, label, [{ op: 'mapPartitions', fn: grouped }])
-    const by = { kind: 'custom', partitions: groups, fn: builtin('identity') } as const
-    merged = steps(combined(keyed, label, by, { kind: 'reduce', fn: merge }), label, [VALUES])
+    merged = mergedInGroups(merged, label, merge, count, groups)
     count = groups
   }
   return merged
@@ -36,9 +33,20 @@ export function mergedToOne(
   partitions: number,
   depth: number,
 ): Lineage {
-  const merged = mergedAsTree(rows, label, merge, partitions, depth)
-  const one = builtin('inGroups', [], [partitions, 1])
-  const keyed = steps(merged, label, [{ op: 'mapPartitions', fn: one }])
-  const by = { kind: 'custom', partitions: 1, fn: builtin('identity') } as const
+  return mergedInGroups(mergedAsTree(rows, label, merge, partitions, depth), label, merge, partitions, 1)
+}
+
+/** One level of the tree: a shuffle that merges the rows of neighbouring partitions. */
+function mergedInGroups(
+  rows: Lineage,
+  label: string,
+  merge: LineageFn,
+  partitions: number,
+  groups: number,
+): Lineage {
+  const keyed = steps(rows, label, [
+    { op: 'mapPartitions', fn: builtin('inGroups', [], [partitions, groups]) },
+  ])
+  const by = { kind: 'custom', partitions: groups, fn: builtin('identity') } as const
   return steps(combined(keyed, label, by, { kind: 'reduce', fn: merge }), label, [VALUES])
 }
