@@ -1,3 +1,4 @@
+import { truncate } from './printable.ts'
 import { decodeThrown } from './thrown-value.ts'
 
 /**
@@ -167,7 +168,7 @@ export class ShoalError<Code extends ErrorCode = ErrorCode> extends Error {
 }
 
 export function invalidPath(path: string, reason: string): ShoalError<'INVALID_PATH'> {
-  const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
+  const shown = truncate(path, 200)
   return new ShoalError(
     'INVALID_PATH',
     { path: shown, reason },

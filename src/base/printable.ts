@@ -18,3 +18,8 @@ export function printable(text: string): string {
 export function truncate(text: string, charsMax: number): string {
   return text.length <= charsMax ? text : `${text.slice(0, charsMax).replace(/[\ud800-\udbff]$/, '')}…`
 }
+
+/** Like `truncate`, but the ellipsis counts towards `charsMax`. */
+export function truncateToFit(text: string, charsMax: number): string {
+  return text.length <= charsMax ? text : truncate(text, Math.max(charsMax - 1, 0))
+}

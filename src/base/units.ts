@@ -44,7 +44,16 @@ function two(value: number): string {
 
 /** A count with its noun: '1 file', '2 files', '2 directories'. */
 export function counted(count: number, thing: string): string {
-  return `${count} ${count === 1 ? thing : `${thing.replace(/(?<=[^aeiou])y$/, 'ie')}s`}`
+  return `${count} ${nounFor(count, thing)}`
+}
+
+/** Like `counted`, with the digits in groups: '1,200 rows'. */
+export function groupedCount(count: number, thing: string): string {
+  return `${count.toLocaleString('en-US')} ${nounFor(count, thing)}`
+}
+
+function nounFor(count: number, thing: string): string {
+  return count === 1 ? thing : `${thing.replace(/(?<=[^aeiou])y$/, 'ie')}s`
 }
 
 /** '1,200', or 'at least 1,200' for a count that may be too low. */

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util'
+import { truncateToFit } from '../base/printable.ts'
 import { isTemporal } from '../base/temporal.ts'
 import { withoutCounters } from './coverage-counters.ts'
 
@@ -144,7 +145,7 @@ export function pathStep(key: string | symbol): string {
 /** Formats a map key, truncated for a message. */
 export function shortly(key: unknown): string {
   const text = typeof key === 'string' ? JSON.stringify(key) : isObject(key) ? '…' : String(key)
-  return text.length <= 40 ? text : `${text.slice(0, 39)}…`
+  return truncateToFit(text, 40)
 }
 
 /** Joins path segments, with " > " before each variable of a nested function. */

@@ -1,4 +1,5 @@
 import type { WireError } from '../base/index.ts'
+import { truncate } from '../base/printable.ts'
 import { EXECUTOR } from './config.ts'
 
 /** Deepest chain of causes that is reported. */
@@ -27,5 +28,5 @@ function cutValue(value: unknown): unknown {
 
 export function shortenedText(text: string, charsMax: number = EXECUTOR.errorCharsMax): string {
   if (text.length <= charsMax) return text
-  return `${text.slice(0, charsMax)}… (${text.length - charsMax} more characters)`
+  return `${truncate(text, charsMax)} (${text.length - charsMax} more characters)`
 }

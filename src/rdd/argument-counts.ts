@@ -1,3 +1,4 @@
+import { counted } from '../base/units.ts'
 import { checkArguments } from './known-options.ts'
 
 /** The names of the methods that have this many parameters, optional ones included. */
@@ -24,7 +25,7 @@ export function checkArgumentCounts<Methods extends object>(
 ): void {
   for (const [key, names] of Object.entries<readonly string[]>(counts)) {
     const count = Number(key)
-    const taken = count === 0 ? 'no arguments' : `at most ${count} argument${count === 1 ? '' : 's'}`
+    const taken = count === 0 ? 'no arguments' : `at most ${counted(count, 'argument')}`
     const mistakeOf = (given: readonly unknown[]): string | undefined => {
       const surplus = given.findLastIndex(each => each !== undefined) + 1
       return surplus > count ? `it takes ${taken}, so argument ${surplus} would have no effect` : undefined

@@ -1,4 +1,5 @@
 import { invalidPath } from '../../base/errors.ts'
+import { counted } from '../../base/units.ts'
 import { isLocalPath, onThisMachine } from '../../node/files/local-paths.ts'
 import { connectToSubmit } from '../../node/submit.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
@@ -21,7 +22,7 @@ export async function exportSchedules(path: string, settings: Settings): Promise
     mesh.backup.export(folder, signal),
   )
   if (settings.json) return printJson(exported.map(({ name, variables }) => ({ name, variables })))
-  print(`exported ${exported.length} ${exported.length === 1 ? 'schedule' : 'schedules'} to ${folder}`)
+  print(`exported ${counted(exported.length, 'schedule')} to ${folder}`)
   const names = new Set(exported.flatMap(({ variables }) => variables))
   if (names.size > 0) note(`an import needs the values of ${[...names].join(', ')}, which are not exported`)
 }

@@ -1,4 +1,4 @@
-import { printable } from '../../base/printable.ts'
+import { printable, truncateToFit } from '../../base/printable.ts'
 import { isTerminal } from './terminal.ts'
 
 /** One line on stderr that changes in place on a terminal; elsewhere nothing. */
@@ -10,7 +10,7 @@ export class StatusLine implements Disposable {
     if (!isTerminal() || text === this.#shown) return
     this.#shown = text
     const width = process.stderr.columns || 80
-    process.stderr.write(`\r\x1b[2K${text.length < width ? text : `${text.slice(0, width - 2)}…`}`)
+    process.stderr.write(`\r\x1b[2K${truncateToFit(text, width - 1)}`)
   }
 
   [Symbol.dispose](): void {

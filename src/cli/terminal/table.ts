@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { stripVTControlCharacters } from 'node:util'
 import type * as StringWidth from 'string-width'
+import { truncateToFit } from '../../base/printable.ts'
 import { asOneLine } from './own-colors.ts'
 import { colors } from './terminal.ts'
 
@@ -63,7 +64,7 @@ export function compactTable<Row>(rows: readonly Row[], columns: readonly Column
 
 function cut(text: string, width: number): string {
   const plain = stripVTControlCharacters(text)
-  return plain.length <= width ? text : `${plain.slice(0, Math.max(0, width - 1))}…`
+  return plain.length <= width ? text : truncateToFit(plain, width)
 }
 
 /** Groups column indexes into tables that fit the width. */

@@ -6,6 +6,7 @@ import {
   type PeerId,
   type Transport,
 } from '../../base/index.ts'
+import { counted } from '../../base/units.ts'
 import type { FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
 import type { DrainMonitorPorts } from './drain-monitor.ts'
@@ -136,7 +137,7 @@ async function forgetDead(
     const files = lost.slice(0, NAMED_MAX).map(({ path }) => path)
     const more = lost.length > NAMED_MAX ? ', …' : ''
     throw refuse(
-      `no live peer has a replica of ${lostBlocks} ${lostBlocks === 1 ? 'partition' : 'partitions'} that it holds (${files.join(', ')}${more}). ` +
+      `no live peer has a replica of ${counted(lostBlocks, 'partition')} that it holds (${files.join(', ')}${more}). ` +
         'Start it again, or remove these files first',
     )
   }

@@ -1,4 +1,4 @@
-import { byName } from '../../base/units.ts'
+import { byName, counted } from '../../base/units.ts'
 import { missesLeader, type MeshReport, type PeerVitals } from '../messages/report-messages.ts'
 import { connectivityOf } from './connectivity.ts'
 import { pairLines, someNames } from './pair-lines.ts'
@@ -22,8 +22,7 @@ export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
     status.members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])),
   )
   for (const { name, peerId, vitals, behind } of permanentPeers(peers)) {
-    if (behind !== undefined)
-      found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
+    if (behind !== undefined) found.push(warn(`${name}: it is behind the log by ${counted(behind, 'entry')}`))
     if (vitals !== undefined) found.push(...ofPeer(name, vitals))
     else if (alive.has(peerId)) found.push(warn(`${name} did not report its state`))
   }
@@ -71,10 +70,8 @@ export function replicaWarnings(peers: MeshReport['peers']): HealthWarning[] {
   const corrupt = sum('corrupt')
   const lost = sum('missing')
   const found: HealthWarning[] = []
-  if (corrupt > 0)
-    found.push(bad(`${corrupt} corrupt ${corrupt === 1 ? 'replica' : 'replicas'}, being repaired`))
-  if (lost > 0)
-    found.push(warn(`${lost} ${lost === 1 ? 'replica' : 'replicas'} missing from disk, being re-replicated`))
+  if (corrupt > 0) found.push(bad(`${counted(corrupt, 'corrupt replica')}, being repaired`))
+  if (lost > 0) found.push(warn(`${counted(lost, 'replica')} missing from disk, being re-replicated`))
   return found
 }
 

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { truncateToFit } from '../../base/printable.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { QUERIES } from '../config.ts'
 import type { Attempt } from './attempt.ts'
@@ -240,5 +241,5 @@ function withoutSecrets(url: string): string {
 }
 
 export function cut(text: string, max: number = QUERIES.nameChars): string {
-  return (text.length <= max ? text : `${text.slice(0, max - 1)}…`).toWellFormed()
+  return truncateToFit(text, max).toWellFormed()
 }

@@ -1,6 +1,7 @@
 import { bodyOf } from '../../base/body.ts'
 import { hasCode, invariant } from '../../base/errors.ts'
 import { escapeGlob } from '../../base/glob.ts'
+import { truncate } from '../../base/printable.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { printColumns } from '../../rows/types/duckdb-types.ts'
 import { Database } from '../duckdb/database.ts'
@@ -186,6 +187,5 @@ function hostOf(
 }
 
 function truncated(value: unknown): string | null {
-  if (typeof value !== 'string') return null
-  return value.length <= CELL_CHARS ? value : `${value.slice(0, CELL_CHARS).toWellFormed()}…`
+  return typeof value === 'string' ? truncate(value, CELL_CHARS) : null
 }

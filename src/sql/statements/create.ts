@@ -1,3 +1,4 @@
+import { groupedCount } from '../../base/units.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'
 import { checkDeclared } from '../delta/write/table-schema.ts'
 import { isRepeated } from '../delta/write/table-write.ts'
@@ -8,7 +9,7 @@ import { isWord } from '../parser/tokens.ts'
 import type { Cursor } from './cursor.ts'
 import { parseProperties } from './maintenance/table-properties.ts'
 import { indexOfWord, itemsOf, replacing, wrapping, type Script, type Tokens } from './script.ts'
-import { counted, spelledAs, type ParsedStatement } from './session.ts'
+import { spelledAs, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
 
 type Mode = 'errorIfExists' | 'overwrite' | 'ignore'
@@ -141,7 +142,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
         ...fields,
         version,
         rowCount,
-        message: `${done} with ${counted(rowCount, 'row')} (version ${version})`,
+        message: `${done} with ${groupedCount(rowCount, 'row')} (version ${version})`,
       }
     },
   }

@@ -1,3 +1,4 @@
+import { groupedCount } from '../../base/units.ts'
 import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
 import { BIGINT, containsType, isNumeric, isScalar, type DataType } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
@@ -24,7 +25,7 @@ import {
   type Script,
   type Tokens,
 } from './script.ts'
-import { counted, type ParsedStatement, type ScriptQuery, type Session } from './session.ts'
+import { type ParsedStatement, type ScriptQuery, type Session } from './session.ts'
 import { withTargetTypes } from './target-types.ts'
 import { Target } from './target.ts'
 import { constantColumns, queryOfLists } from './values-as-lists.ts'
@@ -116,7 +117,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
         session.withQuery(typed, insert, binding),
       )
       if (skipped) return target.skipped(version)
-      const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`
+      const message = `inserted ${groupedCount(rowCount, 'row')} into ${target.name} (version ${version})`
       return { ...target.fields, version, rowCount, message }
     },
   }

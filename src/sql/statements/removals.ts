@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { groupedCount } from '../../base/units.ts'
 import { describeTable, tableOfMetadata, type FoundTable } from '../../rdd/plan/tables/table-formats.ts'
 import { storedFilesBelow } from '../../rdd/plan/tables/table-outputs.ts'
 import { DATA_FOLDER } from '../delta/commit/staged-write.ts'
@@ -7,7 +8,7 @@ import { vacuum } from '../delta/write/vacuum.ts'
 import { findStored, viewPath } from '../sources/catalog/catalog.ts'
 import { storedNames } from '../sources/catalog/listing.ts'
 import type { Cursor } from './cursor.ts'
-import { counted, type ParsedStatement, type Session } from './session.ts'
+import { type ParsedStatement, type Session } from './session.ts'
 import { Target } from './target.ts'
 
 const HOUR_MS = 3_600_000
@@ -93,8 +94,8 @@ export function parseVacuum(cursor: Cursor): ParsedStatement {
         removed.files += result.files
         removed.bytes += result.bytes
       }
-      const what = `${counted(removed.files, 'file')} (${counted(removed.bytes, 'byte')})`
-      const where = target?.name ?? counted(paths.length, 'table')
+      const what = `${groupedCount(removed.files, 'file')} (${groupedCount(removed.bytes, 'byte')})`
+      const where = target?.name ?? groupedCount(paths.length, 'table')
       return { ...target?.fields, message: `${dryRun ? 'would remove' : 'removed'} ${what} from ${where}` }
     },
   }

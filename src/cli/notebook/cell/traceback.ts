@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import picocolors from 'picocolors'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { shortened } from '../display/showable.ts'
+import { truncate } from '../../../base/printable.ts'
 
 /** An error in Jupyter's message format. */
 export interface Failure {
@@ -45,7 +45,7 @@ export function failureOf(error: unknown, codeOf: CodeOf): Failure {
 /** Code may throw anything, and may give an error any name and message. */
 function headOf(error: unknown): Omit<Failure, 'traceback'> {
   const text = (value: unknown): string =>
-    shortened(typeof value === 'string' ? value : inspect(value, { customInspect: false }), MESSAGE_CHARS_MAX)
+    truncate(typeof value === 'string' ? value : inspect(value, { customInspect: false }), MESSAGE_CHARS_MAX)
   if (!(error instanceof Error)) return { ename: 'Error', evalue: text(error) }
   return { ename: text(error instanceof ShoalError ? error.code : error.name), evalue: text(error.message) }
 }
@@ -57,7 +57,7 @@ function userFrames({ stack }: Error, codeOf: CodeOf): string[] {
     /^ +at .*?(In\[(\d+)\]|file:\S+?):(\d+)/gm,
   )) {
     const text = codeOf(Number(count))?.split('\n')[Number(line) - 1]?.trim() ?? ''
-    if (text !== '') frames.add(`  ${file}, line ${line}:  ${shortened(text, LINE_CHARS_MAX)}`)
+    if (text !== '') frames.add(`  ${file}, line ${line}:  ${truncate(text, LINE_CHARS_MAX)}`)
     else if (count === undefined && !file.startsWith(OWN_SOURCES) && !file.includes('/node_modules/'))
       frames.add(`  ${file}, line ${line}`)
   }

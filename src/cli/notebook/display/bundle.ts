@@ -1,5 +1,6 @@
 import { inspect, stripVTControlCharacters } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
+import { truncate } from '../../../base/printable.ts'
 import { Mesh } from '../../../node/index.ts'
 import { RDD } from '../../../rdd/client.ts'
 import { describeReport } from '../../mesh/mesh-status.ts'
@@ -8,7 +9,7 @@ import { NOTEBOOK } from '../config.ts'
 import { rddBundle, tableBundle } from './dataset-bundle.ts'
 import { preformatted } from './markup.ts'
 import { isRow, isRows, rowsBundle } from './rows-table.ts'
-import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
+import { isShowable, SHOW, type Bundle } from './showable.ts'
 import { DataFrame, Table } from '../../../sql/client.ts'
 
 /** Magic bytes by image type. */
@@ -32,7 +33,7 @@ export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<
       .report({ signal })
       .then(report => preformatted(stripVTControlCharacters(describeReport(report)))[SHOW]())
   if (isRows(value)) return rowsBundle(value)
-  return pictureOf(value) ?? { 'text/plain': shortened(inspect(value, { depth: 4 }), NOTEBOOK.textBytesMax) }
+  return pictureOf(value) ?? { 'text/plain': truncate(inspect(value, { depth: 4 }), NOTEBOOK.textBytesMax) }
 }
 
 function pictureOf(value: unknown): Bundle | undefined {

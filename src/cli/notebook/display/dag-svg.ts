@@ -1,9 +1,9 @@
 import { graphlib, layout } from '@dagrejs/dagre'
 import { counted } from '../../../base/units.ts'
 import { CHAR_PIXELS } from '../../../base/charts/chart.ts'
+import { truncate } from '../../../base/printable.ts'
 import type { Box, Dag } from './dag.ts'
 import { element, type Markup } from './markup.ts'
-import { shortened } from './showable.ts'
 
 const LINE_CHARS_MAX = 60
 /** Arrows enter a stage in its middle, and must miss its title. */
@@ -101,7 +101,7 @@ export function dagSvg({ stages, boxes, arrows }: Dag): string {
 }
 
 function linesOf({ title, details }: Box): string[] {
-  return [title, ...details].map(line => shortened(line, LINE_CHARS_MAX))
+  return [title, ...details].map(line => truncate(line, LINE_CHARS_MAX))
 }
 
 function rect({ x, y, width, height }: Place, fill: string): Markup {

@@ -7,9 +7,10 @@ import { NOTEBOOK } from '../config.ts'
 import { chartSvg } from '../../../base/charts/chart-svg.ts'
 import { chartVegaLite } from './chart-vega-lite.ts'
 import { MARKS, textLabel, type Axis, type Chart, type Mark, type Point } from '../../../base/charts/chart.ts'
+import { truncate } from '../../../base/printable.ts'
 import { element } from './markup.ts'
 import { textOf } from './rows-table.ts'
-import { shortened, SHOW, type Showable } from './showable.ts'
+import { SHOW, type Showable } from './showable.ts'
 
 /** The name of a column, or its position where rows are arrays such as pairs. */
 type Column = string | number
@@ -99,7 +100,7 @@ function chartOf(rows: readonly object[], options: PlotOptions): Chart {
       if (isMissing(value) || isMissing(xs[i])) return []
       if (!isNumber(value))
         throw refusal(
-          `column ${y} has ${shortened(inspect(value), 40)} in row ${i + 1}: convert it with Number()`,
+          `column ${y} has ${truncate(inspect(value), 40)} in row ${i + 1}: convert it with Number()`,
         )
       const series = [
         ...(colors === undefined ? [] : [seriesOf(colors[i])]),

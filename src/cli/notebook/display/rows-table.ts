@@ -1,10 +1,11 @@
 import { inspect } from 'node:util'
 import { maxOf } from '../../../base/arrays.ts'
+import { truncate } from '../../../base/printable.ts'
 import { isTemporal } from '../../../base/temporal.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { element, NO_FORMULAS, remark, type Markup } from './markup.ts'
-import { shortened, type Bundle } from './showable.ts'
+import { type Bundle } from './showable.ts'
 
 type Row = Record<string, unknown>
 
@@ -90,7 +91,7 @@ function columnOf(
     numeric.includes(name) ||
     values.every(value => value == null || typeof value === 'number' || typeof value === 'bigint')
   const texts = [name, ...(type === undefined ? [] : [type]), ...values].map(value =>
-    shortened(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
+    truncate(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
   )
   return { texts, side: isNumeric ? 'right' : 'left', width: maxOf(texts.map(text => text.length)) }
 }

@@ -11,7 +11,3 @@ export interface Showable {
 export function isShowable(value: unknown): value is Showable {
   return typeof value === 'object' && value !== null && SHOW in value && typeof value[SHOW] === 'function'
 }
-
-export function shortened(text: string, charsMax: number): string {
-  return text.length <= charsMax ? text : `${text.slice(0, charsMax).replace(/[\ud800-\udbff]$/, '')}…`
-}

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util'
+import { truncate } from '../../../base/printable.ts'
 import type { Mesh } from '../../../node/index.ts'
 import { complete, isInPath, valueAtEnd, wordAtEnd, type Completions } from '../../repl/assist/completion.ts'
 import { isCode } from '../cell/cell-source.ts'
 import { DOT_NAMES } from '../cell/dot-commands.ts'
-import { shortened } from '../display/showable.ts'
 import type { Content } from '../protocol/wire.ts'
 import { TypeScriptService } from './typescript-service.ts'
 
@@ -75,7 +75,7 @@ function splitAtCursor({ code, cursor_pos }: CursorRequest): [before: string, af
 function valueText(upToName: string): string | undefined {
   try {
     const value = valueAtEnd(upToName)
-    return value === undefined ? undefined : shortened(inspect(value, { depth: 1 }), VALUE_CHARS_MAX)
+    return value === undefined ? undefined : truncate(inspect(value, { depth: 1 }), VALUE_CHARS_MAX)
   } catch {
     return undefined
   }

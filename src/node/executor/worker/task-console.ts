@@ -1,4 +1,5 @@
 import { formatWithOptions } from 'node:util'
+import { truncate } from '../../../base/printable.ts'
 import { RateLimit, TASK_OUTPUT, type OutputLevel, type PrintedLine } from '../../../rdd/worker.ts'
 
 const METHODS = ['log', 'info', 'warn', 'error', 'debug'] as const
@@ -158,6 +159,6 @@ function countLines(values: readonly unknown[]): number {
 }
 
 function cut(text: string): string {
-  const more = text.length - TASK_OUTPUT.lineCharsMax
-  return more <= 0 ? text : `${text.slice(0, TASK_OUTPUT.lineCharsMax)}… (cut)`
+  const { lineCharsMax } = TASK_OUTPUT
+  return text.length <= lineCharsMax ? text : `${truncate(text, lineCharsMax)} (cut)`
 }

@@ -1,5 +1,6 @@
 import { asDate, isTemporal, isTemporalTime } from '../../../base/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { truncate } from '../../../base/printable.ts'
 import type { ResultGroup, ResultSummary, Strays } from '../../plan/result-rules.ts'
 import { abbreviate } from '../../task/failed-element.ts'
 import type { BuiltinFactory, StreamFunction } from '../../task/stream-step.ts'
@@ -55,7 +56,7 @@ export const KEY_BUILTINS: Record<string, BuiltinFactory> = {
 }
 
 export function shownKey(key: string): string {
-  return key.length > SHOWN_CHARS_MAX ? `${key.slice(0, SHOWN_CHARS_MAX)}…` : key
+  return truncate(key, SHOWN_CHARS_MAX)
 }
 
 /** Undefined unless the row has a valid value in each column of the key. */

@@ -2,6 +2,7 @@ import { remainderOf } from '../../../base/date-remainder.ts'
 import { asDate, isTemporal, isTemporalTime, temporalType } from '../../../base/temporal.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
+import { truncate } from '../../../base/printable.ts'
 import { numberText } from './json-text.ts'
 
 /** What Spark and Hive write for a value that is missing. */
@@ -78,7 +79,7 @@ export function folderName(column: string, value: string | null): string {
   const name = `${column.replace(ESCAPED, escaped)}=${value?.replace(special, escaped) ?? MISSING}`
   if (Buffer.byteLength(name) <= SEGMENT_BYTES_MAX) return name
   throw new TypeError(
-    `partitionBy: a value of column "${column}" is too long for a folder name of ${SEGMENT_BYTES_MAX} bytes: ${name.slice(0, 60)}…`,
+    `partitionBy: a value of column "${column}" is too long for a folder name of ${SEGMENT_BYTES_MAX} bytes: ${truncate(name, 60)}`,
   )
 }
 

@@ -1,4 +1,5 @@
 import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
+import { counted } from '../../../base/units.ts'
 import { isInstant, VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
@@ -285,7 +286,7 @@ function matchedFields(
   const shown = targets.map(({ name }) => name).join(', ')
   if (targets.length !== columns.length)
     throw sqlInvalid(
-      `the query gives ${columns.length} column${columns.length === 1 ? '' : 's'} for the ${targets.length} of ${table} (${shown})`,
+      `the query gives ${counted(columns.length, 'column')} for the ${targets.length} of ${table} (${shown})`,
     )
   const twice = targets.find((field, at) => targets.indexOf(field) < at)
   if (twice !== undefined) throw sqlInvalid(`column "${twice.name}" of ${table} is given twice`)

@@ -1,3 +1,4 @@
+import { truncate } from '../../../base/printable.ts'
 import { callSite } from '../../../rdd/call-site.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { Analysis } from './interpreter.ts'
@@ -88,5 +89,5 @@ function describe(use: Use): string {
 
 function quote({ construct, scope }: Use): string {
   const text = scope.code.textOf(construct).replaceAll(/\s+/g, ' ')
-  return text.length > QUOTE_CHARS_MAX ? `${text.slice(0, QUOTE_CHARS_MAX)}…` : text
+  return truncate(text, QUOTE_CHARS_MAX)
 }

@@ -1,3 +1,4 @@
+import { truncate } from '../../../base/printable.ts'
 import type { Scan } from '../../../rdd/plan/fragment.ts'
 import { classifyValues, isNullMarker, TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
 import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
@@ -30,7 +31,7 @@ export function nameOf({ column, path }: Pick<TypedCheck, 'column' | 'path'>): s
 }
 
 export function shown(value: string): string {
-  return value.length > SHOWN_CHARS ? `${value.slice(0, SHOWN_CHARS)}…` : value
+  return truncate(value, SHOWN_CHARS)
 }
 
 /** The call of the reader that gives a column this type. */

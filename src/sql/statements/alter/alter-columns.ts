@@ -1,3 +1,4 @@
+import { groupedCount } from '../../../base/units.ts'
 import { fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { partitionedSchema, schemaOf } from '../../delta/write/table-layout.ts'
@@ -8,7 +9,7 @@ import type { Cursor } from '../cursor.ts'
 import { viewAdvice } from '../rename-table.ts'
 import { rewriteFiles } from '../rewrite-files.ts'
 import { itemsOf } from '../script.ts'
-import { counted, type Outcome, type ParsedStatement, type Session } from '../session.ts'
+import { type Outcome, type ParsedStatement, type Session } from '../session.ts'
 import type { Target } from '../target.ts'
 
 /** Renames and drops columns. All files are rewritten in one commit, so that readers need no column mapping. */
@@ -76,7 +77,7 @@ export function parseDropColumns(cursor: Cursor, target: Target): ParsedStatemen
       parameters: { columns: JSON.stringify(dropped.map(({ name }) => name)) },
       names: new Map(fields.filter(field => !dropped.includes(field)).map(field => [field, field.name])),
     })
-    const message = `dropped ${counted(dropped.length, 'column')} of ${target.name} (version ${version})${advice}`
+    const message = `dropped ${groupedCount(dropped.length, 'column')} of ${target.name} (version ${version})${advice}`
     return { ...target.fields, version, message }
   }
   return { command: 'ALTER TABLE', run }

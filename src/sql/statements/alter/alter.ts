@@ -1,3 +1,4 @@
+import { groupedCount } from '../../../base/units.ts'
 import { fieldNamed } from '../../delta/log/schema.ts'
 import { isDeltaTable } from '../../delta/read/delta-path.ts'
 import { checkDeclared, schemaFor } from '../../delta/write/table-schema.ts'
@@ -12,7 +13,7 @@ import type { Cursor } from '../cursor.ts'
 import { parseAlterProperties } from '../maintenance/table-properties.ts'
 import { parseRenameTable } from '../rename-table.ts'
 import { itemsOf } from '../script.ts'
-import { counted, type ParsedStatement } from '../session.ts'
+import { type ParsedStatement } from '../session.ts'
 import { Target } from '../target.ts'
 
 const SUPPORTED =
@@ -85,7 +86,7 @@ function parseAddColumns(cursor: Cursor, target: Target): ParsedStatement {
       using transaction = new Transaction(session, snapshot.path, snapshot)
       const change = { operation: 'ADD COLUMNS', parameters, schema }
       const version = added.length === 0 ? snapshot.version : await transaction.commit(change)
-      const message = `added ${counted(added.length, 'column')} to ${target.name} (version ${version})`
+      const message = `added ${groupedCount(added.length, 'column')} to ${target.name} (version ${version})`
       return { ...target.fields, version: version!, message }
     },
   }

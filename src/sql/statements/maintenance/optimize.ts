@@ -1,4 +1,5 @@
 import { inParallel } from '../../../base/parallel.ts'
+import { groupedCount } from '../../../base/units.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { REQUESTS_AT_ONCE } from '../../delta/log/table-files.ts'
 import type { DataFile } from '../../delta/read/data-files.ts'
@@ -8,7 +9,7 @@ import { Transaction } from '../../delta/write/transaction.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import type { Cursor } from '../cursor.ts'
 import { rewriteFiles } from '../rewrite-files.ts'
-import { counted, type Outcome, type ParsedStatement, type Session } from '../session.ts'
+import { type Outcome, type ParsedStatement, type Session } from '../session.ts'
 import { Target } from '../target.ts'
 import { isWord } from '../../parser/tokens.ts'
 
@@ -57,8 +58,8 @@ function rewriting(
     })
     const summary =
       command === 'OPTIMIZE' && purgedRows === 0
-        ? `merged ${counted(fileCount, 'small file')} of ${target.name}`
-        : `rewrote ${counted(fileCount, 'file')} of ${target.name} without ${counted(purgedRows, 'deleted row')}`
+        ? `merged ${groupedCount(fileCount, 'small file')} of ${target.name}`
+        : `rewrote ${groupedCount(fileCount, 'file')} of ${target.name} without ${groupedCount(purgedRows, 'deleted row')}`
     return { ...target.fields, version, message: `${summary} (version ${version})` }
   }
   return { command, run }
