@@ -3,7 +3,7 @@ import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
-import { changeTarget } from './change-target.ts'
+import { changeTarget, checkPageChange } from './change-target.ts'
 import { fileHead, listingOf, trashOf } from './file-browser.ts'
 
 /** The file browser's API. Uploads, renames and removals go through WebHDFS. */
@@ -45,21 +45,32 @@ export function fileRoutes(mesh: Mesh): Route[] {
       'POST',
       'files/mkdir?path=PATH',
       'Creates a directory. Fails if the path exists.',
-      (query, { signal }) => {
+      async (query, context) => {
         refuseOthers(query, ['path'])
-        return fs.mkdir(pathIn(query), { signal })
+        await checkPageChange(mesh, [pathIn(query)], context)
+        return await fs.mkdir(pathIn(query), { signal: context.signal })
       },
     ),
     route(
       'POST',
       'files/restore?path=PATH',
       'Restores a path from the trash. `deletedMs` selects one of several deletions, and `to` another target.',
-      (query, { signal }) => {
+      async (query, context) => {
         refuseOthers(query, ['path', 'deletedMs', 'to'])
+        const { signal } = context
+        const path = pathIn(query)
         const [deletedMs, to] = [query.get('deletedMs'), query.get('to')]
         if (deletedMs !== null && !/^\d{1,15}$/.test(deletedMs))
           throw badParameter('deletedMs must be that of an entry of /api/v1/trash')
-        return fs.undelete(pathIn(query), {
+        const target = to ?? path
+        // To put back exactly what was removed repairs a table.
+        const isUndo =
+          target === path &&
+          (await fs.trash({ signal })).some(
+            each => each.path === path && (deletedMs === null || each.deletedMs === Number(deletedMs)),
+          )
+        if (!isUndo) await checkPageChange(mesh, [target], context)
+        return await fs.undelete(path, {
           ...(deletedMs !== null && { deletedMs: Number(deletedMs) }),
           ...(to !== null && { to }),
           signal,

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/index.ts'
 import { retryIfReplaced } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
+import { checkPageChange } from '../api/change-target.ts'
 import { WEBHDFS } from '../config.ts'
 import type { Reply, RequestContext, Route } from '../route.ts'
 import { getBlockLocations, getFileBlockLocations } from './block-locations.ts'
@@ -68,6 +69,8 @@ export class Operations {
     const operations: Partial<Record<string, Operation>> = OPERATIONS[method]
     const operation = operations[op]
     if (operation === undefined) return unknown(method, op)
+    if (method !== 'GET')
+      await checkPageChange(this.#mesh, [call.path, call.query.text('destination') ?? []].flat(), context)
     if (isDataRequest(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', context.signal)
     // A retry is safe, because nothing is sent before the operation returns.
     return await (method === 'GET' ? retryIfReplaced(async () => operation(call)) : operation(call))

@@ -24,7 +24,6 @@ export async function makeFolder(parent: string): Promise<string | undefined> {
     dismiss: 'Cancel',
     run: async name => {
       path = pathOf(parent, name)
-      await checkTarget(path)
       await post('mkdir', { path })
     },
   })
@@ -42,7 +41,6 @@ export async function rename({ path, name }: { path: string; name: string }): Pr
     run: async given => {
       destination = pathOf(parentOf(path), given)
       if (destination === path) return
-      await checkTarget(destination)
       // Without `renameoptions` it would move into a folder of that name.
       await send('PUT', linkTo('webhdfs/v1', path, { op: 'RENAME', destination, renameoptions: 'NONE' }))
     },
@@ -86,15 +84,12 @@ export async function restore({
   return restored?.path
 }
 
-/** @throws if a change of the path would break a table, a stream or a running program */
-async function checkTarget(path: string): Promise<void> {
-  const { refusal } = await getJson('files/target', new URLSearchParams({ path }).toString())
-  if (refusal !== undefined) throw new Error(refusal)
-}
-
-/** Shows the reason instead of the usual dialog. */
+/** If the peer would refuse a change of the path, shows its reason instead of the usual dialog. */
 async function isRefused(path: string, title: string): Promise<boolean> {
-  const text = await checkTarget(path).catch((error: Error) => error.message)
+  const text = await getJson('files/target', new URLSearchParams({ path }).toString()).then(
+    ({ refusal }) => refusal,
+    (error: Error) => error.message,
+  )
   if (text !== undefined) await openDialog({ title, text })
   return text !== undefined
 }

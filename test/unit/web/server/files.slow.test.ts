@@ -267,3 +267,50 @@ test('the target of a change is refused inside tables, checkpoints and temporary
   for (const path of ['/tables', '/tables/guarded', '/tables/guarded/_notes', '/absent/a'])
     expect(await refusalAt(path), path).toBeUndefined()
 })
+
+describe('a change inside a table', () => {
+  const table = tablePath('served')
+  const commit = `${table}/_delta_log/00000000000000000000.json`
+
+  async function statusOf(method: string, url: string, headers = {}): Promise<number> {
+    const response = await fetch(server.url + url, {
+      method,
+      headers: { authorization: `Bearer ${token}`, ...headers },
+    })
+    await response.arrayBuffer()
+    return response.status
+  }
+  const fromPage = (method: string, url: string) => statusOf(method, url, { 'x-shoal': 'page' })
+
+  beforeAll(async () => {
+    await mesh.execute('create table served as select 7 as n')
+    await mesh.fs.put('/loose', 'a')
+    await mesh.fs.rm('/loose')
+    await mesh.fs.put('/loose', 'b')
+  })
+
+  test.each([
+    ['PUT', `webhdfs/v1${table}/a.parquet?op=CREATE&data=true`],
+    ['PUT', `webhdfs/v1/loose?op=RENAME&destination=${table}/b.parquet&renameoptions=NONE`],
+    ['PUT', `webhdfs/v1${commit}?op=RENAME&destination=/moved&renameoptions=NONE`],
+    ['DELETE', `webhdfs/v1${table}/_delta_log?op=DELETE&recursive=true`],
+    ['POST', `api/v1/files/mkdir?path=${table}/new`],
+    ['POST', `api/v1/files/restore?path=/loose&to=${table}/c.parquet`],
+  ])('is refused if the web UI sends it: %s %s', async (method, url) => {
+    expect(await fromPage(method, url)).toBe(403)
+    expect(await mesh.sql('from served').collect()).toEqual([{ n: 7 }])
+  })
+
+  test('is allowed to other clients, and the web UI can undo their removal', async () => {
+    const { path } = (await mesh.fs.ls(table)).find(({ name }) => name !== '_delta_log')!
+    expect(await statusOf('DELETE', `webhdfs/v1${path}?op=DELETE&recursive=true`)).toBe(200)
+    expect(await fromPage('POST', `api/v1/files/restore?path=${path}`)).toBe(200)
+    expect(await mesh.sql('from served').collect()).toEqual([{ n: 7 }])
+  })
+
+  test("is refused if it restores a commit of a dropped table into that table's successor", async () => {
+    await mesh.execute('insert into served values (8); drop table served; create table served (n int)')
+    const second = commit.replace('0.json', '1.json')
+    expect(await fromPage('POST', `api/v1/files/restore?path=${second}`)).toBe(403)
+  })
+})
