@@ -149,6 +149,37 @@ describe.runIf(hasBrowser)('the file browser', () => {
     await ui.mesh.fs.expunge()
   })
 
+  test('asks again if the file has changed since the prompt, or during the upload', async () => {
+    const folder = uniquePath('contested')
+    const path = `${folder}/a.csv`
+    await ui.mesh.fs.put(path, 'old\n', { parents: true })
+    const page = await ui.open(`files${folder}`)
+    await page
+      .getByLabel('Upload')
+      .setInputFiles({ name: 'a.csv', mimeType: 'text/csv', buffer: Buffer.from('mine\n') })
+    await sees(page, 'exists already: 4 B')
+    await ui.mesh.fs.put(path, 'theirs\n', { overwrite: true })
+    await press(page, 'button', 'Replace')
+    await sees(page, /has changed meanwhile: 7 B|is stored/)
+    expect(await textOf(ui.mesh.fs.get(path))).toBe('theirs\n')
+
+    await page.route(
+      /op=CREATE/,
+      async route => {
+        await ui.mesh.fs.append(path, '2\n')
+        await route.continue()
+      },
+      { times: 1 },
+    )
+    await press(page, 'button', 'Replace')
+    await sees(page, /has changed meanwhile: 9 B|is stored/)
+    expect(await textOf(ui.mesh.fs.get(path))).toBe('theirs\n2\n')
+    await press(page, 'button', 'Replace')
+    await sees(page, 'The old file is in the trash.')
+    expect(await textOf(ui.mesh.fs.get(path))).toBe('mine\n')
+    await ui.mesh.fs.expunge()
+  })
+
   test('refuses every change inside a table', async () => {
     await ui.mesh.execute('create table kept as select 7 as n')
     const before = await ui.mesh.fs.ls(tablePath('kept'))
@@ -170,6 +201,15 @@ describe.runIf(hasBrowser)('the file browser', () => {
     await answer(page, 'new')
     await dialog.getByText('DROP TABLE').waitFor()
     await expectAccessible(page, 'files refusal')
+
+    const stray = uniquePath('stray')
+    await ui.mesh.fs.put(stray, '{}')
+    await ui.mesh.fs.rm(stray)
+    await page.goto(`${ui.url}files/.trash`)
+    await press(page, 'button', `Restore ${stray}`)
+    await answer(page, `${tablePath('kept')}/stray.parquet`)
+    await sees(page, /DROP TABLE|Restored/)
+    await ui.mesh.fs.expunge()
     expect(await ui.mesh.fs.ls(tablePath('kept'))).toEqual(before)
   })
 

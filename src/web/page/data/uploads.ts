@@ -11,7 +11,8 @@ export interface Upload {
    * its place, which cannot be cancelled.
    */
   state: 'waiting' | 'sending' | 'swapping' | 'stored' | 'taken' | 'failed'
-  overwrite: boolean
+  /** The file that the user has agreed to replace. */
+  approved?: ChangeTarget['entry']
   /** The file that had its name when it was last checked. */
   existing?: ChangeTarget['entry']
   sentBytes: number
@@ -38,13 +39,14 @@ export class Uploads {
     this.all = this.all.filter(({ state }) => state !== 'stored')
     for (const file of files) {
       const path = `${folder === '/' ? '' : folder}/${file.name}`
-      this.all.push({ file, path, state: 'waiting', overwrite: false, sentBytes: 0, reason: '' })
+      this.all.push({ file, path, state: 'waiting', sentBytes: 0, reason: '' })
     }
     this.#next()
   }
 
   replace(upload: Upload): void {
-    upload.overwrite = true
+    upload.approved = upload.existing
+    upload.sentBytes = 0
     upload.state = 'waiting'
     this.#next()
   }
@@ -80,12 +82,8 @@ export class Uploads {
     const { path, file } = upload
     // Check first: browsers do not read an error response while sending, so a large upload would end in a broken
     // connection.
-    const { entry, refusal } = await getJson('files/target', new URLSearchParams({ path }).toString())
-    if (refusal !== undefined) throw new Error(refusal)
-    if (entry?.type === 'directory') throw new Error('a folder has this name')
-    upload.existing = entry
-    if (entry !== undefined && !upload.overwrite) return 'taken'
-    if (entry === undefined) {
+    if (await mustAsk(upload)) return 'taken'
+    if (upload.existing === undefined) {
       await this.#create(path, upload)
       return 'stored'
     }
@@ -94,6 +92,8 @@ export class Uploads {
     await this.#create(staged, upload)
     upload.state = 'swapping'
     this.#onChange()
+    // A large upload takes minutes.
+    if (await mustAsk(upload)) return 'taken'
     await send(
       'PUT',
       linkTo('webhdfs/v1', staged, { op: 'RENAME', destination: path, renameoptions: 'OVERWRITE' }),
@@ -120,4 +120,18 @@ export class Uploads {
       throw new Error('the connection broke, or the file cannot be read; “shoal fs put” gives details')
     if (request.status !== 201) throw new ApiError(request.status, request.responseText)
   }
+}
+
+/**
+ * Updates `existing`. @returns whether that is a file which the user has not agreed to replace
+ * @throws if no file may be stored at the path
+ */
+async function mustAsk(upload: Upload): Promise<boolean> {
+  const { path, approved } = upload
+  const { entry, refusal } = await getJson('files/target', new URLSearchParams({ path }).toString())
+  if (refusal !== undefined) throw new Error(refusal)
+  if (entry?.type === 'directory') throw new Error('a folder has this name')
+  upload.existing = entry
+  const identity = ['fileId', 'sizeBytes', 'modifiedMs'] as const
+  return entry !== undefined && identity.some(field => entry[field] !== approved?.[field])
 }

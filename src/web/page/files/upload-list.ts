@@ -44,7 +44,7 @@ function sizeAndDate(sizeBytes: number, modifiedMs: number): string {
 }
 
 function stateOf(upload: Upload, uploads: Uploads): Child {
-  const { state, file, existing, sentBytes, reason } = upload
+  const { state, file, existing, approved, sentBytes, reason } = upload
   const drop = (word: string): Child => el('button', { onClick: () => uploads.drop(upload) }, word)
   switch (state) {
     case 'waiting':
@@ -66,7 +66,8 @@ function stateOf(upload: Upload, uploads: Uploads): Child {
       return [
         el(
           'span',
-          `exists already: ${sizeAndDate(existing!.sizeBytes, existing!.modifiedMs)}. `,
+          approved === undefined ? 'exists already' : 'has changed meanwhile',
+          `: ${sizeAndDate(existing!.sizeBytes, existing!.modifiedMs)}. `,
           `Yours: ${sizeAndDate(file.size, file.lastModified)}. Replace moves the old file to the trash.`,
         ),
         el('button', { onClick: () => uploads.replace(upload) }, 'Replace'),
