@@ -40,11 +40,12 @@ export class QueryPool implements AsyncDisposable {
     listener?: QueryListener,
     reader?: ListedReader,
   ): Promise<RunningQuery> {
-    const release = await this.#slots.acquire(reader?.name, signal)
+    const waiting = AbortSignal.any([signal, listener?.interrupt ?? []].flat())
+    const release = await this.#slots.acquire(reader?.name, waiting)
     try {
-      await this.#awaitWarmUp(signal)
+      await this.#awaitWarmUp(waiting)
       const query = await read()
-      signal.throwIfAborted()
+      waiting.throwIfAborted()
       const running = withReaderTimeout(reader, signal, (limited, timing) =>
         this.#runTwiceAtMost(query, limited, { ...listener, ...timing }),
       )

@@ -14,6 +14,8 @@ const YOUNG_GENERATION_FLAG = '--max-semi-space-size=16'
 const MAY_HAVE_COMMITTED = 'a statement that writes may or may not have taken effect'
 
 export interface QueryListener {
+  /** Cancels the query, but unlike its signal lets the answer run to its end, whose error lists what a script has committed. */
+  interrupt?: AbortSignal | undefined
   /** For a reader's query, it is called once the process has started and is connected, and again after a pause. */
   onReady?: () => void
   /** The query waits for the answer of `onAsk`. */
@@ -133,6 +135,7 @@ export class QueryProcess {
   ): ProcessRun {
     const { query, mayAttempt } = assignment
     const finished = Promise.withResolvers<void>()
+    const stop = AbortSignal.any([signal, listener.interrupt ?? []].flat())
     let killing: NodeJS.Timeout | undefined
     const cancel = (): void => {
       this.#send({ type: 'cancel' })
@@ -148,15 +151,15 @@ export class QueryProcess {
       changed: Promise.withResolvers(),
       listener,
       onEnd: () => {
-        signal.removeEventListener('abort', cancel)
+        stop.removeEventListener('abort', cancel)
         clearTimeout(killing)
         finished.resolve()
       },
     }
     this.#inbox = inbox
     this.#send({ type: 'query', ...assignment })
-    if (signal.aborted) cancel()
-    else signal.addEventListener('abort', cancel, { once: true })
+    if (stop.aborted) cancel()
+    else stop.addEventListener('abort', cancel, { once: true })
     return {
       pieces: this.#pieces(inbox, signal),
       warnings,

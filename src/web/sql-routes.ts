@@ -9,7 +9,7 @@ import {
   type Logger,
 } from '../base/index.ts'
 import { SQL_API } from '../queries/config.ts'
-import type { Reply, Route, RequestContext } from './route.ts'
+import { json, type Reply, type Route, type RequestContext } from './route.ts'
 import { errorReply } from './send-reply.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from '../queries/formats.ts'
 import type { Question } from '../queries/messages.ts'
@@ -22,16 +22,33 @@ const UPLOAD = 'the upload of the query'
 
 /** `POST /api/v1/sql`, and the list of tables. The peer only moves bytes: even the body is parsed in the query process. */
 export function sqlRoutes(parts: SqlParts): Route[] {
+  /** The running requests that have an id. */
+  const cancellable = new Map<string, AbortController>()
   return [
     {
       method: 'POST',
       path: PATH,
       description:
-        'Runs SQL and streams the result. Statements that write need the full token. Disconnecting cancels the query.',
+        'Runs SQL and streams the result. Statements that write need the full token. Disconnecting cancels the query. With the full token, the URL parameter `id` names the request for the next route, and bypasses the result cache.',
       scope: 'read',
       allowsReaders: true,
-      handle: context => handleQuery(parts, context),
+      handle: context => handleQuery(parts, context, register(cancellable, context)),
       onError,
+    },
+    {
+      method: 'POST',
+      path: `${PATH}/cancel`,
+      usage: `${PATH}/cancel?id=ID`,
+      description:
+        'Cancels the SQL request that runs on this peer with that `id`, or returns status 404. Its error then lists the statements that took effect, unless its rows have begun to arrive.',
+      handle: ({ url }) => {
+        const id = url.searchParams.get('id') ?? ''
+        const request = cancellable.get(id)
+        if (request === undefined)
+          throw new ShoalError('JOB_UNKNOWN', { job: id }, `no SQL request runs here with the id "${id}"`)
+        request.abort(new ShoalError('CANCELLED', { what: 'the query' }, 'the query was cancelled'))
+        return json({ id, cancelled: true })
+      },
     },
     // POST, because anonymous readers may GET, and must not start processes.
     {
@@ -57,18 +74,39 @@ export async function jsonAnswer(
   return { headers: { 'content-type': contentTypeOf('json') }, body: await collect(pieces, limitBytes) }
 }
 
-async function handleQuery(parts: SqlParts, context: RequestContext): Promise<Reply> {
+/** Lists a request under its id, if it has one, until it ends. @returns the signal of its cancellation @throws BAD_MESSAGE */
+function register(
+  cancellable: Map<string, AbortController>,
+  { url, isRestricted, signal }: RequestContext,
+): AbortSignal | undefined {
+  const id = url.searchParams.get('id')
+  if (id === null || isRestricted || signal.aborted) return undefined
+  if (cancellable.has(id)) {
+    const reason = `a request with the id "${id}" is running already; choose another`
+    throw new ShoalError('BAD_MESSAGE', { type: `POST ${PATH}`, reason }, reason)
+  }
+  const request = new AbortController()
+  cancellable.set(id, request)
+  signal.addEventListener('abort', () => cancellable.delete(id), { once: true })
+  return request.signal
+}
+
+async function handleQuery(
+  parts: SqlParts,
+  context: RequestContext,
+  interrupt: AbortSignal | undefined,
+): Promise<Reply> {
   const { request, signal } = context
   const format = acceptedFormat(request.headers.accept)
   if (format === undefined) return refusal(`Accept must allow one of ${OFFERED_TYPES.join(', ')}`, 406)
   const announcedBytes = Number(request.headers['content-length'])
   if (announcedBytes > SQL_API.bodyBytes) throw tooLarge(announcedBytes)
   const read = async (): Promise<Question> => ({ kind: 'sql', body: await bodyOf(context), format })
-  // A body that may be large is read only once it has a slot.
+  // A body that may be large is read only once it has a slot. A run that may be interrupted cannot be shared with other requests.
   const query =
-    announcedBytes <= SQL_API.cachedBodyBytes
+    announcedBytes <= SQL_API.cachedBodyBytes && interrupt === undefined
       ? await startCachedQuery(parts, context, await read())
-      : await startQuery(parts, context, read)
+      : await startQuery(parts, context, read, { interrupt })
   const { bytes, isWhole } = await bufferHead(query)
   const headers = { 'content-type': contentTypeOf(format), ...warningsHeader(query.warnings) }
   if (isWhole) return { headers, body: bytes }

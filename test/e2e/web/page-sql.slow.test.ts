@@ -8,6 +8,8 @@ import { waitFor } from '../../support/wait-for.ts'
 
 const ui = useWebUi()
 
+const ENDLESS = 'select sum(hash(i)) from range(1000000000000) t(i)'
+
 const editorOf = (page: Page) => page.getByRole('textbox', { name: 'SQL' })
 const linkWith = (q: string): string => `sql?${new URLSearchParams({ q }).toString()}`
 
@@ -61,7 +63,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     await page.goto(ui.url + linkWith('create table linked (n int)'))
     await sees(page, 'create table linked')
     await page.getByText('Loading').waitFor({ state: 'detached' })
-    expect(asked.filter(url => url.endsWith('/api/v1/sql'))).toEqual([])
+    expect(asked.filter(url => url.includes('/api/v1/sql'))).toEqual([])
     expect(await ui.mesh.jobs()).toHaveLength(jobs)
   })
 
@@ -157,6 +159,50 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     await expectAccessible(page, 'sql-script')
   })
 
+  test('says which statements of a cancelled script took effect', async () => {
+    const page = await ui.open('sql')
+    await editorOf(page).focus()
+    await page.keyboard.type(
+      `create table halted (n int); insert into halted values (2); ${ENDLESS}; drop table halted `,
+    )
+    await page.keyboard.press('Control+Enter')
+    await waitFor('the third statement', async () =>
+      (await ui.mesh.jobs()).some(({ query, status }) => query?.text === ENDLESS && status === 'running'),
+    )
+    await page.getByRole('button', { name: 'Cancel' }).click()
+    await sees(page, 'Cancelled after')
+    expect(await page.getByRole('alert').allTextContents()).toEqual([
+      expect.stringMatching(/statement 1: created .*\n.*statement 2: inserted 1 row into halted.*$/),
+    ])
+    await expectAccessible(page, 'sql-cancelled')
+    expect(await ui.mesh.sql('from halted').collect()).toEqual([{ n: 2 }])
+  })
+
+  test('says that the writes of a script took effect if it is cancelled while its rows arrive', async () => {
+    const page = await ui.open(
+      linkWith("create table streamed as select 1 as n; select i, repeat('x', 600) from range(100000) t(i)"),
+    )
+    await editorOf(page).waitFor()
+    // The 60 MB would take a minute.
+    const devTools = await page.context().newCDPSession(page)
+    const slow = { offline: false, latency: 0, downloadThroughput: 1e6, uploadThroughput: -1 }
+    await devTools.send('Network.enable')
+    await devTools.send('Network.emulateNetworkConditions', slow)
+    await editorOf(page).press('Control+Enter')
+    await sees(page, /[1-9][\d,]* rows so far/)
+    await page.getByRole('button', { name: 'Cancel' }).click()
+    await sees(page, 'Cancelled after')
+    expect(await page.getByRole('alert').textContent()).toContain('All statements before the last')
+  })
+
+  test('runs the whole text if only whitespace is selected', async () => {
+    const page = await ui.open('sql')
+    await editorOf(page).focus()
+    await page.keyboard.type('select 6 * 7 as n ')
+    for (const key of ['Shift+ArrowLeft', 'Control+Enter']) await page.keyboard.press(key)
+    await page.getByRole('gridcell', { name: '42' }).waitFor()
+  })
+
   test("names the editor's line for an error in a selection, and underlines a relative path", async () => {
     const page = await ui.open(linkWith("select 1;\n\nselect nope;\nselect * from 'sales.csv'"))
     await editorOf(page).press('Control+End')
@@ -236,7 +282,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
   })
 
   test('shows progress, keeps the query running during navigation, and cancels it', async () => {
-    const page = await run('select sum(hash(i)) from range(1000000000000) t(i)')
+    const page = await run(ENDLESS)
     await sees(page, /\d+ of \d+ task/)
     await page.getByRole('link', { name: 'Plan and tasks' }).click()
     await editorOf(page).waitFor({ state: 'detached' })

@@ -123,13 +123,17 @@ export class Editor {
     this.#view.dispatch({ changes: { from: 0, to: this.#view.state.doc.length, insert } })
   }
 
-  /** What Run runs: the selection, or else everything. Empty lines precede a selection, so that errors name the editor's lines. */
+  /**
+   * What Run runs: the selection, or everything if that is blank. Empty lines precede a selection, so that errors name the
+   * editor's lines.
+   */
   get chosen(): { sql: string; offset: number } {
     const { state } = this.#view
-    const { from, to, empty } = state.selection.main
-    if (empty) return { sql: this.text, offset: 0 }
+    const { from, to } = state.selection.main
+    const selected = state.sliceDoc(from, to)
+    if (selected.trim() === '') return { sql: this.text, offset: 0 }
     const above = state.doc.lineAt(from).number - 1
-    return { sql: '\n'.repeat(above) + state.sliceDoc(from, to), offset: from - above }
+    return { sql: '\n'.repeat(above) + selected, offset: from - above }
   }
 
   insert(text: string, isColumn: boolean): void {

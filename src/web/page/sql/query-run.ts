@@ -1,7 +1,7 @@
 import { ApiError, send } from '../data/api-client.ts'
 import { randomId } from '../data/random-id.ts'
 import { ResultReader, type QueryFailure } from '../model/result-rows.ts'
-import { lastStatement } from '../model/sql-text.ts'
+import { lastStatement, mayWrite } from '../model/sql-text.ts'
 
 /** The tab holds this much of a result. The rest is not fetched. */
 const ROWS_MAX = 2_000_000
@@ -13,7 +13,7 @@ export const DOWNLOADS = {
   Parquet: 'application/vnd.apache.parquet',
 } as const
 
-/** One request to `POST /api/v1/sql`. Aborting it cancels its query. */
+/** One request to `POST /api/v1/sql`. */
 export class SqlRequest {
   /** Its job group, which finds its entry in the list of jobs. */
   readonly id = randomId()
@@ -23,6 +23,8 @@ export class SqlRequest {
   readonly #aborter = new AbortController()
   readonly #startedMs = performance.now()
   #endedMs: number | undefined
+  #isInterrupted = false
+  #hasResponse = false
 
   constructor(sql: string) {
     this.sql = sql
@@ -32,8 +34,14 @@ export class SqlRequest {
     return (this.#endedMs ?? performance.now()) - this.#startedMs
   }
 
+  /**
+   * To disconnect cancels a query, but loses its error, which lists the writes that a script has committed. So the peer is
+   * asked to cancel such a script, until its response shows that it has reached its last statement. A second call disconnects.
+   */
   cancel(): void {
-    this.#aborter.abort()
+    if (!mayWrite(this.sql) || this.#hasResponse || this.#isInterrupted) return this.#aborter.abort()
+    this.#isInterrupted = true
+    send('POST', `/api/v1/sql/cancel?id=${this.id}`).catch(() => this.#aborter.abort())
   }
 
   /** Never rejects: `status` has the outcome. */
@@ -45,13 +53,17 @@ export class SqlRequest {
     try {
       // A downloaded CSV file usually opens in a spreadsheet. Other formats ignore the option.
       const json = { sql: this.sql, jobGroup: this.id, escapeFormulas: true }
-      this.failure = await read(await send('POST', '/api/v1/sql', { json, accept, signal }))
+      // An id would keep a plain query from the result cache.
+      const href = mayWrite(this.sql) ? `/api/v1/sql?id=${this.id}` : '/api/v1/sql'
+      const response = await send('POST', href, { json, accept, signal })
+      this.#hasResponse = true
+      this.failure = await read(response)
     } catch (error) {
       this.failure = error instanceof ApiError ? error : { message: BROKEN }
     }
     this.#endedMs = performance.now()
     if (this.failure === undefined) this.status = 'done'
-    else this.status = signal.aborted ? 'cancelled' : 'failed'
+    else this.status = signal.aborted || this.#isInterrupted ? 'cancelled' : 'failed'
   }
 }
 

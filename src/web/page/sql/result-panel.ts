@@ -56,6 +56,7 @@ export function resultPanel(
   }
   return [
     problem(query, 'The query failed.', reasonOf),
+    effectsOfCancelled(query),
     head !== undefined &&
       panel(
         {
@@ -111,6 +112,24 @@ function problem(
   const doubt = mayWrite(sql) ? '\nA statement that writes may or may not have taken effect.' : ''
   const message = failure?.message === BROKEN ? (reasonOf(request) ?? BROKEN) + doubt : failure?.message
   return el('div.note.bad', { role: 'alert' }, el('h2', title), aligned('Error', message))
+}
+
+/** What a cancelled script has written, as far as that is known. */
+function effectsOfCancelled({ status, sql, failure, result }: QueryRun): Child {
+  if (status !== 'cancelled' || !mayWrite(sql)) return undefined
+  // Only the last statement sends rows.
+  const text =
+    result.head !== undefined
+      ? 'All statements before the last took effect, and they are not undone.'
+      : failure?.message === BROKEN
+        ? 'The peer has not reported which statements took effect.'
+        : failure?.message
+  return el(
+    'div.note.warn',
+    { role: 'alert' },
+    el('h2', 'The script was cancelled.'),
+    aligned('Effects', text),
+  )
 }
 
 /** Text whose columns matter scrolls sideways: wrapping would move the `^` under an error, and break a plan's drawing. */

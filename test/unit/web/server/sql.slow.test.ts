@@ -327,6 +327,22 @@ describe('statements', () => {
 })
 
 describe('errors', () => {
+  test('a script that is cancelled by its id lists its writes, and frees the id', async () => {
+    const ask = (path: string, sql?: string): Promise<Response> =>
+      fetch(`${server.url}api/v1/${path}?id=mine`, {
+        method: 'POST',
+        headers: { authorization: bearer() },
+        body: JSON.stringify({ sql }),
+      })
+    const script = failure(ask('sql', `create view halted as select 1; ${ENDLESS}`))
+    await waitFor('the job', async () => (await runningJobs()) > 0)
+    expect(await failure(ask('sql', 'select 1'))).toMatch(/^400 .*running already/)
+    expect(await (await ask('sql/cancel')).json()).toEqual({ id: 'mine', cancelled: true })
+    expect(await script).toMatch(/^503 CANCELLED.*took effect.*statement 1: created the view halted/s)
+    expect(await failure(ask('sql/cancel'))).toMatch(/^404/)
+    await waitFor('the end of the job', async () => (await runningJobs()) === 0)
+  })
+
   test('have a status, a code and a position', async () => {
     const sql = "select 'é', nope from '/sales.csv'"
     const response = await post(sql, { accept: 'text/csv' })
