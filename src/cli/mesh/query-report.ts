@@ -66,7 +66,9 @@ export function describeQuery(query: QueryDetails, nowMs: number): string {
   const took = `${status === 'running' ? 'for' : 'in'} ${humanMs(Math.max(0, endedMs - startedMs))}`
   const work =
     small && jobs.length === 0
-      ? `ran without a job, read ${humanBytes(small.readBytes)} and returned ${counted(small.rows, 'row')}`
+      ? query.statement === undefined
+        ? `ran without a job, read ${humanBytes(small.readBytes)} and returned ${counted(small.rows, 'row')}`
+        : 'needed no job'
       : `${counted(jobs.length, 'job')}, ${counted(tasks, 'task')}`
   const head = [
     `query ${colors.bold(jobId)}  ${STATUS_COLORS[status](status)} ${took}`,

@@ -288,6 +288,12 @@ export class JobGroups implements JobRunner {
     this.#runner.endQuery?.(query, reason, hasFailed)
   }
 
+  /** Adds a row change that has run no job to the job history. */
+  async listChange(statement: StatementTrace, table: string): Promise<void> {
+    const subject = subjectOf({ nodes: [] }, table)
+    await this.#runner.recordChange?.(statement, { ...this.labels(), subject })
+  }
+
   forget(fingerprints: readonly string[]): void {
     this.calls.forget(fingerprints)
     this.#runner.forget(fingerprints)

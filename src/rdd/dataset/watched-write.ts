@@ -35,6 +35,7 @@ export class WatchedWrite implements Disposable {
     callSite: writeOrigin.getStore()?.callSite ?? actionSite(),
     // The save of a COPY belongs to that statement.
     statement: writeOrigin.getStore()?.statement ?? new StatementTrace(),
+    listChange: (statement, table) => this.environment.runner.listChange(statement, table),
   }
 
   constructor(environment: DatasetEnvironment, target: WriteTarget, options: WriteOptions | undefined) {

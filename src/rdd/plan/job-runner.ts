@@ -134,6 +134,8 @@ export interface JobRunner {
   allowsAttempts?(options: AbortOptions): Promise<boolean>
   /** Lists a query that the requester has run itself; best effort, does not wait. */
   recordAttempt?(plan: Plan, options: RunOptions, outcome: AttemptOutcome): void
+  /** Lists a row change that has committed without a job, as a small query; best effort, never rejects. */
+  recordChange?(statement: StatementTrace, labels: JobLabels & { subject: JobSubject }): Promise<void>
   /** The number of workers of all live peers. */
   workerCount?(options: AbortOptions): Promise<number>
   /**

@@ -15,6 +15,8 @@ export interface WriteOrigin {
   statement?: StatementTrace | undefined
   /** The scripts that it runs are part of `statement`, like the MERGE of a mirror's refresh. */
   isOneStatement?: true
+  /** Adds a row change that has run no job to the job history. It never rejects. */
+  listChange?: (statement: StatementTrace, table: string) => Promise<void>
 }
 
 /** That of the write which the running code is part of. */
@@ -50,10 +52,13 @@ export function switchStatement(text: string | undefined): void {
   origin.statement = text === undefined ? undefined : new StatementTrace(text)
 }
 
-/** Gives the job history the rows that the running statement has committed. */
-export function noteChangedRows(counts: ChangedRows): void {
-  const statement = writeOrigin.getStore()?.statement
-  if (statement !== undefined) statement.rowCounts = counts
+/** Gives the job history the rows that the running statement has committed to the table at this path. */
+export async function noteChangedRows(table: string, counts: ChangedRows): Promise<void> {
+  const { statement, listChange } = writeOrigin.getStore() ?? {}
+  if (statement === undefined) return
+  statement.rowCounts = counts
+  // A DELETE without WHERE changes only the table's log.
+  if (statement.id === undefined) await listChange?.(statement, table)
 }
 
 /** Until this is disposed of, the jobs of the running statement belong to this step. */

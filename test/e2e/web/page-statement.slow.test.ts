@@ -90,6 +90,22 @@ describe.runIf(hasBrowser)('a statement in the web UI', () => {
     )
   })
 
+  test('a DELETE that needs no job is an entry, with its rows', async () => {
+    const sql = 'delete from other'
+    let rowCount: number | undefined
+    const entries = await entriesAfter(async () => {
+      ;({ rowCount } = await ui.mesh.execute(sql))
+      await expect.poll(async () => (await ui.mesh.jobs()).at(-1)?.name, { timeout: 20_000 }).toBe(sql)
+    })
+    expect(entries).toEqual([{ name: sql, status: 'done', steps: undefined }])
+    const page = await ui.open('jobs')
+    await page.getByRole('searchbox', { name: 'Search the jobs' }).pressSequentially('/tables/other')
+    await page.getByRole('link', { name: sql, exact: true }).click()
+    await sees(page, `The statement updated 0 rows, deleted ${rowCount} and inserted 0.`)
+    await sees(page, 'It needed no job.')
+    expect(await page.getByRole('link', { name: 'Open in SQL' }).count()).toBe(0)
+  })
+
   test('has the error of a failure after its jobs', async () => {
     const merge = `merge into stock using (from (values (1), (1)) v(id)) new using (id) when matched then update set note = 'x'`
     await expect(ui.mesh.execute(merge)).rejects.toThrow('ambiguous')

@@ -25,21 +25,24 @@ import {
   type AttemptOutcome,
   type BroadcastRef,
   type JobEvent,
+  type JobLabels,
   type JobRunner,
+  type JobSubject,
   type CacheReport,
   type PartialResult,
   type Plan,
   type QueryTrace,
   type RunOptions,
   type SharedAtRequester,
+  type StatementTrace,
   type TaskOutput,
 } from '../../../rdd/client.ts'
 import { retryRefused } from './retry-refused.ts'
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
-import { JOB_CLIENT } from '../../config.ts'
+import { JOB_CLIENT, SMALL_QUERIES } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { QUERIES_WITHOUT_JOBS } from '../../log/gates.ts'
-import { queueToLeader, summaryOf } from '../small-queries/report-queries.ts'
+import { queueToLeader, summaryOf, summaryOfChange } from '../small-queries/report-queries.ts'
 import type { SummaryQueue } from '../small-queries/summary-queue.ts'
 import { newSessionId } from '../../run-identity.ts'
 import { meshVersionFor, VersionGate } from '../version-gate.ts'
@@ -267,6 +270,13 @@ export class JobClient implements JobRunner {
     this.summaries.add(summaryOf(report, labels, this.#access.requester(), outcome))
   }
 
+  async recordChange(statement: StatementTrace, labels: JobLabels & { subject: JobSubject }): Promise<void> {
+    using signal = withDeadline('asking for the mesh version', SMALL_QUERIES.sendTimeoutMs)
+    if (!(await this.allowsAttempts({ signal }).catch(() => false))) return
+    const ids = { statement: this.#statementIdOf(statement), query: this.#idOf({ id: undefined }) }
+    this.summaries.add(summaryOfChange(statement, ids, labels, this.#access.requester()))
+  }
+
   async #readProfile(jobId: string, options: RunOptions): Promise<void> {
     using signal = withDeadline(`reading the profile of job ${jobId}`, PROFILE_TIMEOUT_MS, options.signal)
     const profile = profileOf(
@@ -277,13 +287,17 @@ export class JobClient implements JobRunner {
 
   #subjectOf({ subject, statement, statementStep }: RunOptions): OpenJob['subject'] {
     if (statement === undefined) return subject
-    const id = (statement.id ??= `${this.session}/s${++this.#statements}`)
+    const id = this.#statementIdOf(statement)
     const report = statement.report(id, statementStep)
     if (report.awaitsSuccess) statement.onSuccess = () => this.#closer.sendClose(id, statement.rowCounts)
     return { ...subject, statement: report }
   }
 
-  #idOf(query: QueryTrace): string {
+  #statementIdOf(statement: StatementTrace): string {
+    return (statement.id ??= `${this.session}/s${++this.#statements}`)
+  }
+
+  #idOf(query: Pick<QueryTrace, 'id'>): string {
     return (query.id ??= `${this.session}/q${++this.#queries}`)
   }
 

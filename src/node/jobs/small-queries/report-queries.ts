@@ -2,9 +2,11 @@ import { toWire, type Logger } from '../../../base/index.ts'
 import {
   cut,
   type AttemptOutcome,
+  type JobLabels,
   type JobSubject,
   type QueryReport,
   type RunOptions,
+  type StatementTrace,
 } from '../../../rdd/client.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { SMALL_QUERIES } from '../../config.ts'
@@ -49,4 +51,30 @@ export function summaryOf(
     tookMs,
     agoMs: 0,
   }
+}
+
+/** The same for a row change that has just committed without a job. */
+export function summaryOfChange(
+  trace: StatementTrace,
+  ids: { statement: string; query: string },
+  { group, callSite, subject }: JobLabels & { subject: JobSubject },
+  requester: ReturnType<MeshAccess['requester']>,
+): EndedQuery {
+  const { rowCounts } = trace
+  const report = trace.report(ids.statement, 'write')
+  const { text = '', leadMs: elapsedMs } = report
+  const query = {
+    id: ids.query,
+    text,
+    leadMs: 0,
+    tasks: 0,
+    ...(group !== undefined && { group: cut(group) }),
+  }
+  const statement = { ...report, leadMs: 0, ...(rowCounts && { rowCounts }) }
+  return summaryOf(
+    { query, queryPlan: { text, steps: [] } },
+    { name: text, ...(callSite !== undefined && { callSite }), subject: { ...subject, statement } },
+    requester,
+    { elapsedMs, rows: 0, bytes: 0, readBytes: 0 },
+  )
 }

@@ -138,7 +138,7 @@ export class RowChangeStatement implements ParsedStatement {
             removes,
             dependsOn: changed => readsAll || run.selectsAny(change, { ...changed, fields }),
           }))!
-    noteChangedRows(counts)
+    await noteChangedRows(target.path, counts)
     for (const warning of warnings) session.warn(warning)
     const message = `${summaryOf(this.command, counts)} ${target.name} (version ${version})`
     return { ...target.fields, version, rowCount, rowCounts: counts, message }

@@ -131,7 +131,9 @@ function queryHeadline(title: string, entry: ListedEntry, props: ViewProps): Chi
       head: [`${title} `, statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
       text: sentences(
         small && jobs.length === 0
-          ? `It was small enough to run without a job, and returned ${plural(small.rows, 'row')}.`
+          ? step === undefined
+            ? `It was small enough to run without a job, and returned ${plural(small.rows, 'row')}.`
+            : 'It needed no job.'
           : `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
         step !== undefined && step !== 'write' && `It is the step "${step}" of its statement.`,
         STEP_ROWS.get(step ?? ''),

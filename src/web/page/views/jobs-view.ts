@@ -109,7 +109,8 @@ function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
   const { jobId, name, reason, outline, callSite, jobs, submitted, startedBy } = entry
   const { paths = [], batch, query, statement, steps } = entry
   const isSql = steps === undefined ? jobs !== undefined : (statement?.text ?? query) !== undefined
-  const kind = jobs && (jobs.length === 0 ? 'small query' : `query of ${plural(jobs.length, 'job')}`)
+  const withoutJobs = statement === undefined ? 'small query' : 'needed no job'
+  const kind = jobs && (jobs.length === 0 ? withoutJobs : `query of ${plural(jobs.length, 'job')}`)
   const origin = [
     steps === undefined ? kind : stepsOf(entry).join(' → '),
     submitted && `${submitted.isScheduled ? 'scheduled run' : 'run'} of ${submitted.program.file}`,
