@@ -34,6 +34,7 @@ test('.help names the candidates of an ambiguous name, and refuses an unknown on
   expect(() => helpOn('sample')).toThrow(/try \.help DataFrame\.sample, \.help RDD\.sample/)
   for (const subject of ['df.nope', 'constructor', '(', `'`, '.'])
     expect(() => helpOn(subject)).toThrow('the reference has no entry')
+  expect(() => helpOn('nosuch')).toThrow(expect.objectContaining({ code: 'CONFIG_INVALID' }))
 })
 
 test('the result of every method of the main classes is read from the reference', () => {

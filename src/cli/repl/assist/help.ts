@@ -17,7 +17,7 @@ const USUAL_NAMES: readonly (readonly [expression: RegExp, type: string])[] = [
 
 /**
  * The reference's text on a function, class, type or member: `count`, `df.sample`, `RDD.map`. It runs nothing.
- * @throws SYNTAX_ERROR if there is none
+ * @throws CONFIG_INVALID if there is none
  */
 export function helpOn(given: string): string {
   const subject = given.trim().replace(/\(\)?$/, '')
@@ -29,7 +29,7 @@ export function helpOn(given: string): string {
   if (namesakes.length === 1 && name === subject) return textOf(namesakes[0]!)
   const advice = namesakes.length === 0 ? ['df.sample', 'count'] : namesakes.map(({ title }) => title)
   const reason = `the reference has no entry for ${subject}: try .help ${advice.join(', .help ')}`
-  throw new ShoalError('SYNTAX_ERROR', { file: 'input', reason }, reason)
+  throw new ShoalError('CONFIG_INVALID', { option: '.help', reason }, reason)
 }
 
 function entryOf(subject: string): Entry | undefined {
