@@ -4,21 +4,23 @@ import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import { whole } from './format.ts'
 import { cellsOf, type Cell, type ResultColumn } from './result-rows.ts'
 
-/** Each value is an element of the page. */
+/** Each value becomes an SVG element, and many more would slow the page down. */
 const ROWS_MAX = 5_000
 /** More colours would be indistinguishable. */
 const SERIES_MAX = 20
 /** A date or a timestamp, with an optional offset. */
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[ T]([\d:.]+))?(?:Z|([+-]\d\d)(:\d\d)?)?$/
 
-/** The positions of the columns that a chart draws. */
+/** The columns that a chart draws, by their index in a query's result. */
 export interface ChartColumns {
   x: number
+  /** If there are two, each is a series. */
   ys: number[]
+  /** Each value of this column is a series. */
   color: number | undefined
 }
 
-/** A chart without its size, and the number of values that it lacks; or why there is none. */
+/** A chart without its size, with the number of NULL, NaN and infinite values that it omits; or why there is no chart. */
 export type ResultChart = { chart: Omit<Chart, 'width' | 'height'>; omitted: number } | { refusal: string }
 
 /**
@@ -33,7 +35,11 @@ export function chartColumns(columns: readonly ResultColumn[]): ChartColumns | u
   return { x, ys: numeric.filter(at => at !== x), color: all.find(at => at !== x && !numeric.includes(at)) }
 }
 
-/** @param lines The rows, as `ResultReader` has them. @param chosen By default, the mark suits the values. */
+/**
+ * Turns the result of a query into a chart.
+ * @param lines The rows, each as the text of a JSON object.
+ * @param chosen The user's choice of bars, lines, points or areas. By default, it follows from the values.
+ */
 export function resultChart(
   columns: readonly ResultColumn[],
   { x, ys, color }: ChartColumns,
@@ -81,11 +87,12 @@ function scaleFor(type: DataType): Axis['scale'] {
   return type.kind === 'date' || type.kind === 'timestamp' || type.kind === 'timestamptz' ? 'time' : 'labels'
 }
 
+/** A text with the letters NULL gets quotes, so that it differs from a missing value. */
 function labelOf(cell: Cell): string {
   return cell === null ? 'NULL' : textLabel(cell, 'NULL')
 }
 
-/** A time without an offset is drawn as it is written, whatever the browser's time zone. */
+/** The x value of a cell, or NaN. A time without an offset is drawn as it is written, whatever the browser's time zone. */
 function positionOf(cell: Cell, scale: Axis['scale']): Point['x'] {
   if (scale === 'labels') return labelOf(cell)
   if (scale !== 'time') return Number(cell ?? NaN)

@@ -16,11 +16,11 @@ const MARGINS_PX = 200
 interface ChartProps {
   columns: readonly ResultColumn[]
   drawn: ChartColumns
-  /** Give the chart a new `key` for other rows. */
+  /** The rows, each as the text of a JSON object. They are read once, so other rows need a component with a new `key`. */
   lines: readonly string[]
 }
 
-/** A finished result as a chart, with a choice of its mark. */
+/** The complete result of a query as a chart, with buttons for its mark: bars, lines, points or areas. */
 export function ChartView({ columns, drawn, lines }: ChartProps): Child {
   const [chosen, choose] = useState<Mark>()
   const [frame, frameWidth] = useWidth()
