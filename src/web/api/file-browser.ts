@@ -6,9 +6,9 @@ import { FileClient, namespaceUsage, TRASH_NAME, type FileEntry } from '../../dh
 import { TRASH_AGE_MS } from '../../dht/index.ts'
 import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
+import { isTemporary } from '../protected-paths.ts'
 import type { RequestContext } from '../route.ts'
 import type { ApiResponses, Listing, ListingOrder } from './api-types.ts'
-import { isTemporary } from './change-target.ts'
 import { PAGE } from './config.ts'
 import { formatOf } from './table-format.ts'
 

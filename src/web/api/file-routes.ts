@@ -1,9 +1,10 @@
 import { ShoalError } from '../../base/index.ts'
 import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
+import { checkPageChange } from '../protected-paths.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
-import { changeTarget, checkPageChange } from './change-target.ts'
+import { changeTarget } from './change-target.ts'
 import { fileHead, listingOf, trashOf } from './file-browser.ts'
 
 /** The file browser's API. Uploads, renames and removals go through WebHDFS. */
