@@ -75,7 +75,7 @@ export const UNMEASURED: Record<string, readonly string[]> = {
     'shoal cancel',
     'shoal schedule trigger',
     'POST /api/v1/jobs/ID/cancel',
-    'POST /api/v1/sql/cancel?id=ID',
+    'POST /api/v1/sql/cancel',
     'Mesh.cancelAllJobs',
     'Mesh.cancelJob',
     'Mesh.cancelJobGroup',
