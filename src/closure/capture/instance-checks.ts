@@ -3,7 +3,7 @@ import { inspector, isNodeScript } from '../function-inspector.ts'
 import { ownConstructor, symbolValue, textOf } from '../value-shape.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import { isDefaultPrototype, packageOf, type CaptureOrigins } from './capture-origins.ts'
-import { storeOfPart, weakStoresOf, type WeakStore } from './weak-stores.ts'
+import { identityStoresOf, storeOfPart, type IdentityStore } from './identity-stores.ts'
 
 /** What the classes in a prototype chain mean for their instances. */
 export interface InstanceKind {
@@ -11,10 +11,12 @@ export interface InstanceKind {
   isOfPackage: boolean
   /** One of them has private methods, or is not exported by its package. */
   hasInternals: boolean
-  /** The collections in which those that are not copied may keep the state of an instance. */
-  stores: WeakStore[]
-  /** The instances, and the objects inside them, that have been checked against `stores`. */
-  checked: Set<object>
+  /** The places where those that are not copied may keep the state of an instance. */
+  stores: IdentityStore[]
+  /** Those that are checked for the instance itself. */
+  ownStores: IdentityStore[]
+  /** The instances, and the objects and symbols inside them, that have been checked against `stores`. */
+  checked: Set<object | symbol>
 }
 
 const REMAKE = 'send the values it is made from, and make it in the task'
@@ -42,8 +44,9 @@ export class InstanceChecks {
   /** @param usual The built-in kind of the value, such as "Object" or "Map". @throws CLOSURE_REFUSED */
   check(value: object, proto: object, usual: string): InstanceKind {
     const kind = this.#kinds.getOrInsertComputed(proto, () => this.#checkClasses(value, proto, usual))
-    for (const { owner, name, collection } of kind.stores)
-      if (collection.has(value)) this.#refuse(owner, `whose state in ${name} cannot be copied`)
+    for (const store of kind.ownStores)
+      if (store.entryOf(value) !== undefined)
+        this.#refuse(store.owner, `whose state in ${store.name} cannot be copied`)
     if (!kind.isOfPackage) return kind
     if (Object.hasOwn(value, WASM_POINTER))
       this.#refuse(ownConstructor(proto), 'whose state in the memory of WebAssembly cannot be copied')
@@ -52,13 +55,19 @@ export class InstanceChecks {
     if (store !== undefined)
       this.#refuse(
         store.owner,
-        `which holds an object, such as a key, whose state in ${store.name} cannot be copied`,
+        `which holds a value, such as a key, whose state in ${store.name} cannot be copied`,
       )
     return kind
   }
 
   #checkClasses(value: object, proto: object, usual: string): InstanceKind {
-    const kind: InstanceKind = { isOfPackage: false, hasInternals: false, stores: [], checked: new Set() }
+    const kind: InstanceKind = {
+      isOfPackage: false,
+      hasInternals: false,
+      stores: [],
+      ownStores: [],
+      checked: new Set(),
+    }
     const packaged: [type: Function, url: string][] = []
     // The base classes of a class that workers find by name come with it.
     let isCopied = true
@@ -75,11 +84,14 @@ export class InstanceChecks {
       isCopied &&= from === undefined && !this.#isNamed(type)
       this.#refusePrivate(type, isCopied, ownConstructor(proto))
       kind.hasInternals ||= privateMembersOf(type).methods.length > 0
-      if (!isCopied) kind.stores = kind.stores.concat(weakStoresOf(type))
+      if (!isCopied) kind.stores = kind.stores.concat(identityStoresOf(type))
     }
     // Last, because the search for a class costs the most.
     if (packaged[0] !== undefined) this.#origins.nameClassOfInstance(...packaged[0])
     kind.isOfPackage = packaged.length > 0
+    kind.ownStores = kind.stores.filter(
+      store => store.kind === 'weak' || (store.kind === 'symbol' && kind.isOfPackage),
+    )
     kind.hasInternals ||= packaged.some(([type, url]) => !this.#origins.isExported(type, url))
     return kind
   }

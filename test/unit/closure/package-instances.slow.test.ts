@@ -72,9 +72,19 @@ folder.install(
   'keyed',
   {},
   {
-    'index.js': `const idCache = new WeakMap(), labels = new WeakMap(), formatCache = new WeakMap()
+    'index.js': `const idCache = new WeakMap(), labels = new WeakMap()
       let ids = 0
-      const hash = key => (Object(key) === key ? idCache.getOrInsertComputed(key, () => ++ids) : key)
+      const symbolIds = Object.create(null), tokenIds = new Map(), memo = new WeakMap(), TAG = Symbol('tag')
+      const hash = key =>
+        typeof key === 'symbol' ? (symbolIds[key] ??= ++ids) : Object(key) === key ? idCache.getOrInsertComputed(key, () => ++ids) : key
+      const tableBy = id => class {
+        slots = {}
+        set(key, value) { this.slots[id(key)] = [key, value]; return this }
+        get(key) { return this.slots[id(key)]?.[1] }
+      }
+      exports.Tokens = tableBy(key => tokenIds.getOrInsertComputed(key, () => ++ids))
+      exports.Memoized = tableBy(key => memo.getOrInsertComputed(key, () => ({ id: ++ids })).id)
+      exports.Tagged = tableBy(key => key[TAG] ?? Object.defineProperty(key, TAG, { value: ++ids })[TAG])
       exports.Table = class Table {
         slots = {}
         set(key, value) { this.slots[hash(key)] = [key, value]; return this }
@@ -85,12 +95,7 @@ folder.install(
         type = Graph
         add(node, label) { this.nodes.add(node); if (label) labels.set(node, { label }); return this }
       }
-      labels.set(exports.Graph, { label: 'class' })
-      exports.Printer = class Printer {
-        options = { unit: 'm' }
-        constructor() { this.print(0) }
-        print(n) { return formatCache.getOrInsertComputed(this.options, ({ unit }) => n => n + unit)(n) }
-      }`,
+      labels.set(exports.Graph, { label: 'class' })`,
   },
 )
 
@@ -123,7 +128,12 @@ test.each([
 
 test.each([
   ['primitive keys', `new keyed.Table().set('a', { n: 1 })`, `value.get('a')`, { n: 1 }],
-  ['a part in a cache', 'new keyed.Printer()', 'value.print(2)', '2m'],
+  [
+    'a symbol that is no key',
+    `new keyed.Table().set('a', Symbol.for('value'))`,
+    `value.get('a') === Symbol.for('value')`,
+    true,
+  ],
   ['a class that the package describes', 'new keyed.Graph().add({})', 'value.nodes.size', 1],
   [
     'no part that another instance has hashed',
@@ -138,6 +148,25 @@ test.each([
   },
 )
 
+test.each([
+  ['Table', `Symbol.for('key')`, 'the table symbolIds'],
+  ['Table', 'Symbol.iterator', 'the table symbolIds'],
+  ['Tokens', `Symbol.for('token')`, 'the table tokenIds'],
+  ['Tagged', '{}', 'the hidden property Symbol(tag)'],
+  ['Memoized', '{}', 'the WeakMap memo'],
+  ['Memoized', '() => 1', 'the WeakMap memo'],
+])('a %s that has numbered the key %s is refused, and can be made in the task', async (type, key, store) => {
+  const filled = `new keyed.${type}().set(value.key, 'found')`
+  const made = await jobOf(
+    `(value => ({ ...value, table: ${filled} }))({ key: ${key} })`,
+    'value.table.get(value.key)',
+  )
+  await expect(async () => await remote.call(made)).rejects.toThrow(
+    `whose state in ${store} cannot be copied`,
+  )
+  expect(await remote.call(await jobOf(`{ key: ${key} }`, `${filled}.get(value.key)`))).toBe('found')
+})
+
 test('a top-level table with objects as keys comes from its module, with its keys', async () => {
   const text = `${HEAD}const keys = [{}, {}]\nconst table = new keyed.Table().set(keys[0], 1).set(keys[1], 2)
     export const f = () => table.get(keys[1])`
@@ -149,7 +178,7 @@ test('a top-level table with objects as keys comes from its module, with its key
 test.each([
   [
     'new keyed.Table().set({}, 1)',
-    /"value": it is an instance of Table, which holds an object, .* in the WeakMap idCache/,
+    /"value": it is an instance of Table, which holds a value, .* in the WeakMap idCache/,
   ],
   ['(key => [key, new keyed.Table().set(key, 1)])({})', /"value\[1\]".*Table, .* the WeakMap idCache/],
   ['new keyed.Table().set(Date, 1)', /Table, .* the WeakMap idCache/],
