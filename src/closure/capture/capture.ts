@@ -13,7 +13,7 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { SharedHandle } from '../shared-handle.ts'
-import { isObject, isRow, symbolValue, type SymbolValue } from '../value-shape.ts'
+import { isObject, isRow, ownConstructor, symbolValue, type SymbolValue } from '../value-shape.ts'
 
 /**
  * *Capturing* converts a function to plain data: its source and, recursively, the current values of the variables that
@@ -197,7 +197,10 @@ class Capturer {
   }
 
   #checkInstance(value: object, proto: object, usual: string): void {
-    const { isOfPackage, hasInternals } = this.#instances.check(value, proto, usual)
+    const { isOfPackage, hasInternals, ownStores } = this.#instances.check(value, proto, usual)
+    const type = isOfPackage ? ownConstructor(proto) : undefined
+    if (type !== undefined && ownStores.every(({ kind }) => kind !== 'weak'))
+      this.#trace.fieldOnlyClasses.add(type)
     if (isOfPackage && this.#holder !== undefined) this.#holder.isOfPackage = true
     if (hasInternals) this.#firstWithInternals ??= this.#holder
   }

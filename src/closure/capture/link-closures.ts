@@ -20,6 +20,8 @@ export class CaptureTrace {
 
   /** The program's own functions among the objects. */
   readonly functions: Function[] = []
+  /** The packages' classes of the copied instances, unless they see a weak collection in which instances may get state later. */
+  readonly fieldOnlyClasses = new Set<Function>()
   /** The program's files and folders that these name. */
   readonly paths: ProgramPath[] = []
 

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { ColumnTypes } from '../../rows/types/declared-types.ts'
-import { declaredPrototype, takeUndeclared, watchEncoded } from '../../rows/index.ts'
+import { watchEncoded } from '../../rows/index.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
@@ -181,18 +181,12 @@ export class DatasetContext {
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
     const { classes, capture, defaultPartitions } = this.#environment
     const rows = Array.isArray(data) ? data : [...data]
-    const encoded = (): Lineage => {
-      using watch = watchEncoded()
-      const source = sources.parallelize(rows, numSlices ?? defaultPartitions)
-      source.marks.classes = watch.ids
-      return source
-    }
-    takeUndeclared()
-    let lineage = encoded()
-    let lost = takeUndeclared()
-    // A class that was found earlier may have changed.
-    const kept = [...(lineage.marks.classes ?? [])].flatMap(id => declaredPrototype(id)?.constructor ?? [])
-    if (classes.addFound([...lost, ...kept], capture)) [lineage, lost] = [encoded(), takeUndeclared()]
+    const {
+      result: lineage,
+      ids,
+      lost,
+    } = classes.encodeWithFound(capture, () => sources.parallelize(rows, numSlices ?? defaultPartitions))
+    lineage.marks.classes = ids
     lineage.marks.lostClasses = lost
     this.#variables.warnOfUndeclared(lost.map(({ name }) => name))
     return this.#made(lineage, numSlices)

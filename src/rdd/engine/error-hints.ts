@@ -1,8 +1,6 @@
 import { isAbsolute } from 'node:path'
 import { DENO_ADVICE } from '../../base/process/runtime.ts'
 import { undeclaredAdvice, undeclaredPackage } from '../../closure/index.ts'
-import { decodeRows } from '../../rows/index.ts'
-import type { FunctionRef, Plan } from '../plan/plan.ts'
 
 /** Deep enough for the nested pairs of joins. */
 const DEPTH_MAX = 3
@@ -10,12 +8,12 @@ const DEPTH_MAX = 3
 const PARTS_MAX = 10
 
 /** Advice to append to the message of a user's error, or ''. @param element The failing element, if known. */
-export function errorHint(thrown: unknown, element: unknown, plan?: Plan): string {
+export function errorHint(thrown: unknown, element: unknown): string {
   // No function of the user runs there.
   if (DENO_ADVICE !== undefined) return ` (${DENO_ADVICE})`
   const undeclared = undeclaredPackage(thrown)
   if (undeclared !== undefined) return ` (${undeclaredAdvice(undeclared)})`
-  return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element, plan) + missingFileAdvice(thrown)
+  return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element) + missingFileAdvice(thrown)
 }
 
 /** A relative path leads to the files that were sent, not to the program's folder. */
@@ -28,26 +26,11 @@ function missingFileAdvice(thrown: unknown): string {
 }
 
 /** Advice for a missing method: the object may have lost its class in serialization. */
-function lostClassAdvice(thrown: unknown, element: unknown, plan: Plan | undefined): string {
+function lostClassAdvice(thrown: unknown, element: unknown): string {
   const isMissing = thrown instanceof TypeError && thrown.message.endsWith(' is not a function')
-  return isMissing && [element, ...zerosOf(plan)].some(value => hasPlainObject(value, DEPTH_MAX))
+  return isMissing && hasPlainObject(element, DEPTH_MAX)
     ? ' (instances of a class arrive without their methods, unless mesh.registerClass() has declared it)'
     : ''
-}
-
-/** The zero values of a plan's aggregations, which are serialized like rows. */
-function zerosOf(plan: Plan | undefined): unknown[] {
-  if (plan === undefined) return []
-  const { nodes, action } = plan
-  const functions = nodes.flatMap((node): FunctionRef[] => {
-    if (node.op === 'steps') return node.steps.flatMap(step => (step.op === 'mapPartitions' ? step.fn : []))
-    return node.op === 'shuffle' && node.combine.kind === 'aggregate' ? [node.combine.create] : []
-  })
-  const encoded = functions.flatMap(fn =>
-    fn.kind === 'builtin' && (fn.name === 'fromZero' || fn.name === 'foldPartition') ? (fn.args ?? []) : [],
-  )
-  if (action.kind === 'fold') encoded.push(action.zero)
-  return encoded.flatMap(bytes => (bytes instanceof Uint8Array ? decodeRows(bytes) : []))
 }
 
 function hasPlainObject(value: unknown, depth: number): boolean {

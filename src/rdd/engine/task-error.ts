@@ -61,7 +61,7 @@ export function failedOutcome(
 export function userError(thrown: unknown, input: TaskInput, plan?: Plan, line?: LineLocation): WireError {
   const { stage, partition, attempt } = input.id
   const failed = failedElement(thrown)
-  const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element, plan)
+  const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element)
   const stack = withoutHelperNames(userStack(thrown))
   const place = stack
     .split('\n')

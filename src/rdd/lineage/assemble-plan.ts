@@ -124,7 +124,7 @@ function classesBehind(root: FrozenNode, action: Action): Set<string> {
   )
   return new Set([
     ...nodes.flatMap(({ classes = [] }) => [...classes]),
-    ...closures.flatMap(({ bytes }) => registeredClassesOf(bytes)),
+    ...closures.flatMap(({ bytes, zeroClasses }) => [...registeredClassesOf(bytes), ...zeroClasses]),
     ...closures.flatMap(({ handles }) =>
       handles.flatMap(each => (each instanceof Broadcast ? Broadcast.classesOf(each) : [])),
     ),

@@ -75,6 +75,8 @@ export class FrozenClosure implements ClosureRef {
   shares: ClosureLinks | undefined
   /** The nodes of the functions that were passed to `pure()`. Only the optimizer needs them, so `bytes` omits them. */
   pureNodes: readonly number[] = []
+  /** The ids of the classes in the zero values that it receives. */
+  readonly zeroClasses = new Set<string>()
   /** What workers run first for the functions of its group. */
   readonly modules: GroupModules | undefined
   /** See `ClosureModules`. */

@@ -32,6 +32,8 @@ export interface UserFn {
   fn: UserFunction
   /** Set for an action's function, which is captured when the action is called. */
   captured?: TracedClosure
+  /** The ids of the classes in the zero value that it receives. */
+  classes?: ReadonlySet<string>
 }
 
 /** A user function, or a builtin (builtins.ts) that may wrap other functions. */

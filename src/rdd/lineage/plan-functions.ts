@@ -122,7 +122,9 @@ export class PlanFunctions {
   take(fn: LineageFn, operator: string): FunctionRef {
     if (fn.kind === 'user') {
       this.captureAll([[fn, operator]])
-      return this.closureOf(fn.fn)
+      const closure = this.closureOf(fn.fn)
+      for (const id of fn.classes ?? []) closure.zeroClasses.add(id)
+      return closure
     }
     if (fn.kind === 'captured') {
       const closure = new FrozenClosure(

@@ -15,13 +15,28 @@ import {
   type PackageDependency,
   type TracedClosure,
 } from '../../closure/index.ts'
-import { declareClass, declaredId, useClasses } from '../../rows/index.ts'
+import {
+  declareClass,
+  declaredId,
+  declaredPrototype,
+  takeUndeclared,
+  useClasses,
+  watchEncoded,
+} from '../../rows/index.ts'
 
 /** A registered class, serialized for plans. */
 export interface DeclaredClass {
   /** Name and hash: the same text and captured values give the same id. */
   id: string
   closure: Uint8Array
+}
+
+interface EncodedRows<T> {
+  result: T
+  /** Those of the classes that the instances keep. */
+  ids: ReadonlySet<string>
+  /** The classes whose instances have become plain objects. */
+  lost: Function[]
 }
 
 type ClassIds = ReadonlyMap<Function, string>
@@ -103,8 +118,21 @@ export class ClassRegistry {
     return this.#register(found, tracesOf(second)) ? second : first
   }
 
-  /** Registers the self-contained classes among those of some rows. @returns whether instances now have other ids */
-  addFound(types: readonly Function[], options: CaptureOptions): boolean {
+  /** Encodes rows. If that has met self-contained classes, it registers them, and encodes the rows again. */
+  encodeWithFound<T>(options: CaptureOptions, encode: () => T): EncodedRows<T> {
+    const attempt = (): EncodedRows<T> => {
+      using watch = watchEncoded()
+      takeUndeclared()
+      return { result: encode(), ids: watch.ids, lost: takeUndeclared() }
+    }
+    const first = attempt()
+    // A class that was found earlier may have changed.
+    const kept = [...first.ids].flatMap(id => declaredPrototype(id)?.constructor ?? [])
+    return this.#addFound([...first.lost, ...kept], options) ? attempt() : first
+  }
+
+  /** @returns whether instances now have other ids */
+  #addFound(types: readonly Function[], options: CaptureOptions): boolean {
     const { found } = this.#find(types, options, [])
     const isNew = found.some(({ type, id }) => declaredId(type.prototype) !== id)
     return found.length > 0 && this.#register(found, []) && isNew

@@ -1,7 +1,7 @@
 import { withoutCopies } from '../calls/copy-jobs.ts'
 import { subjectOf } from '../job-subjects.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { encodeRows } from '../../../rows/index.ts'
+import { encodeRows, watchEncoded } from '../../../rows/index.ts'
 import { checkOptionsOf } from '../../known-options.ts'
 import { origin } from '../../lineage/builders.ts'
 import { freeze } from '../../lineage/freeze.ts'
@@ -101,8 +101,11 @@ async function mergedOnPeers<R, Part>(
   const fn = actionFn(partials, merge, name)
   const { partitions } = (await sketch(partials, { signal })).nodes.at(-1)!
   if (partitions === 0) {
+    using watch = watchEncoded()
     const slices = start === undefined ? [] : [encodeRows([start()])]
-    return derived(partials, { op: 'parallelize', ...origin(name), slices })
+    const lineage: Lineage = { op: 'parallelize', ...origin(name), slices }
+    lineage.marks.classes = watch.ids
+    return derived(partials, lineage)
   }
   return derived(partials, mergedToOne(partials.lineage, name, fn, partitions, MERGE_DEPTH))
 }

@@ -1,7 +1,7 @@
 import { decodeRows } from '../../../rows/index.ts'
 import { checkFunction } from '../../lineage/arguments.ts'
 import { steps } from '../../lineage/builders.ts'
-import { encodedZero } from '../../lineage/encoded-zero.ts'
+import { encodedZero, withZero } from '../../lineage/encoded-zero.ts'
 import { builtin, type Lineage, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
 import type { DetachedFold } from '../../plan/detached-job.ts'
@@ -83,8 +83,10 @@ export function aggregate<U>(
   name = 'aggregate',
 ): DetachableAction<U> {
   checkFunction(combOp, name, ' that merges the results of partitions')
-  const fn = actionFn(dataset, seqOp, name)
-  const encoded = encodedZero(zero, dataset.environment)
+  checkFunction(seqOp, name)
+  const start = encodedZero(zero, name, [seqOp, combOp], dataset.environment)
+  const fn = withZero(actionFn(dataset, seqOp, name), start)
+  const encoded = start.bytes
   return {
     name,
     partial: { kind: 'fold', zero: encoded, fn },

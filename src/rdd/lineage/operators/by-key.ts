@@ -1,6 +1,6 @@
 import { sketchPrecision } from '../arguments.ts'
 import { AS_KEYS, combined, KEYS, keyed, partitioning, steps } from '../builders.ts'
-import { encodedZero } from '../encoded-zero.ts'
+import { encodedZero, withZero, type EncodedZero, type ZeroEnvironment } from '../encoded-zero.ts'
 import { builtin, type Lineage, type LineageFn, type Partitioning, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
 
@@ -65,7 +65,7 @@ export function combineByKey(
 
 /** Each key starts from its own copy of `zero`, as of now. */
 export function aggregateByKey(
-  parent: Operand,
+  parent: Operand & { environment: ZeroEnvironment },
   zero: unknown,
   seqFunc: UserFunction,
   combFunc: UserFunction,
@@ -75,11 +75,18 @@ export function aggregateByKey(
   const label = 'aggregateByKey'
   const by = partitionedBy(parent, label, numPartitions, partitionFunc)
   const [seq, comb] = [operatorFn(parent, seqFunc, label), operatorFn(parent, combFunc, label)]
-  return fromZero(parent, label, by, zero, seq, comb)
+  return fromZero(
+    parent,
+    label,
+    by,
+    encodedZero(zero, label, [seqFunc, combFunc], parent.environment),
+    seq,
+    comb,
+  )
 }
 
 export function foldByKey(
-  parent: Operand,
+  parent: Operand & { environment: ZeroEnvironment },
   zero: unknown,
   fn: UserFunction,
   numPartitions: number | undefined,
@@ -88,18 +95,18 @@ export function foldByKey(
   const label = 'foldByKey'
   const by = partitionedBy(parent, label, numPartitions, partitionFunc)
   const fold = operatorFn(parent, fn, label)
-  return fromZero(parent, label, by, zero, fold, fold)
+  return fromZero(parent, label, by, encodedZero(zero, label, [fn], parent.environment), fold, fold)
 }
 
 function fromZero(
-  { lineage, environment }: Operand,
+  { lineage }: Operand,
   label: string,
   by: Partitioning,
-  zero: unknown,
+  zero: EncodedZero,
   mergeValue: LineageFn,
   mergeCombiners: LineageFn,
 ): Lineage {
-  const create = builtin('fromZero', [mergeValue], [encodedZero(zero, environment)])
+  const create = builtin('fromZero', [withZero(mergeValue, zero)], [zero.bytes])
   return combined(lineage, label, by, {
     kind: 'aggregate',
     create,

@@ -347,7 +347,7 @@ describe('an instance as a zero value', () => {
           .values()
           .first(),
     ],
-  ])('of %s needs registerClass(), as the error and a warning say', async (_, total) => {
+  ])('of %s keeps its class, or is refused until that is registered', async (name, total) => {
     class Sum {
       sum = 0
       add(n: number): this {
@@ -355,13 +355,69 @@ describe('an instance as a zero value', () => {
         return this
       }
     }
+    class Counted extends Sum {
+      static made = 0
+      id = Counted.made++
+    }
     const { mesh, warnings } = local()
-    await expect(total(mesh, new Sum())).rejects.toThrow(
-      /total\.add is not a function.*mesh\.registerClass\(\)/,
-    )
-    expect(warnings).toEqual([expect.stringContaining('instances of Sum lose their class')])
-    mesh.registerClass(Sum)
     expect(await total(mesh, new Sum())).toStrictEqual(new Sum().add(10))
+    await expect(async () => await total(mesh, new Counted())).rejects.toMatchObject({
+      code: 'VALUE_REFUSED',
+      message: expect.stringMatching(`^${name}\\(\\): .* Counted, .*mesh.registerClass\\(Counted\\)`),
+    })
+    mesh.registerClass(Counted)
+    expect(await total(mesh, new Counted())).toSatisfy(each => each instanceof Counted && each.sum === 10)
+    expect(warnings).toEqual([])
+  })
+
+  test('keeps its getters inside other data', async () => {
+    const { mesh } = local()
+    class Rate {
+      cents = 200
+      get euros(): number {
+        return this.cents / 100
+      }
+    }
+    const zero = { rate: new Rate(), sum: 0 }
+    const { sum } = await numbers(mesh).aggregate(
+      zero,
+      ({ rate, sum }, n) => ({ rate, sum: sum + n * rate.euros }),
+      (a, b) => ({ ...a, sum: a.sum + b.sum }),
+    )
+    expect(sum).toBe(20)
+  })
+
+  test('is refused with another remedy if registerClass() cannot help', async () => {
+    class Tally extends Map<number, number> {
+      get total(): number {
+        return this.size
+      }
+    }
+    const folded = local()
+      .mesh.emptyRDD<Tally>()
+      .fold(new Tally(), a => a)
+    await expect(folded).rejects.toThrow(/instance of Tally, .*; use plain data/)
+  })
+
+  test('may lose a class that has only data, unless a function could test it', async () => {
+    class Totals {
+      static made = 0
+      id = Totals.made++
+      sum = 0
+    }
+    const { mesh, warnings } = local()
+    const plus = (a: Totals, b: Totals | number): Totals => ({
+      id: a.id,
+      sum: a.sum + (typeof b === 'number' ? b : b.sum),
+    })
+    expect((await numbers(mesh).aggregate(new Totals(), plus, plus)).sum).toBe(10)
+    expect(warnings).toEqual([])
+    const tested = numbers(mesh).aggregate(
+      new Totals(),
+      (a, n) => (a instanceof Totals ? plus(a, n) : a),
+      plus,
+    )
+    await expect(tested).rejects.toThrow('mesh.registerClass(Totals)')
   })
 })
 
