@@ -48,6 +48,14 @@ export interface ExpectedState {
   reason: string
 }
 
+/** What a static field of a package's class must be like. */
+export interface ExpectedStatic extends Pick<ExpectedState, 'digest' | 'reason'> {
+  name: PackageReference
+  /** 0 for a field of that class, 1 for one of its base class, and so on. */
+  depth: number
+  field: string
+}
+
 /** A file or folder of the program that a copied function names. A worker that sees the very same one uses that. */
 export interface ProgramPath {
   /** As the function names it: absolute, or relative to the working directory. */
@@ -109,6 +117,7 @@ export interface WorkerModules {
   variablesRead?: string[]
   paths?: ProgramPath[]
   states?: ExpectedState[]
+  statics?: ExpectedStatic[]
   /** Why workers would compute something else than the program. Local tasks are not affected. */
   refusals?: string[]
 }

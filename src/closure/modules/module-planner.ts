@@ -2,6 +2,7 @@ import { isAbsolute } from 'node:path'
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
 import { declaredClosures } from './declared-class.ts'
+import { expectedStatics } from '../classes/package-statics.ts'
 import {
   hasMetadataSymbol,
   polyfillModules,
@@ -143,8 +144,9 @@ export class ModulePlanner {
       ...everywhereCalls.map(call => this.#everywhereStep(call)),
     ]
     const paths = [...this.#closures, ...this.#others].flatMap(({ trace }) => trace.paths)
+    const statics = this.#options.runtimeEnv?.modules === 'import' ? [] : expectedStatics(this.#used)
     if (
-      steps.length + paths.length + this.#refusals.length === 0 &&
+      steps.length + paths.length + statics.length + this.#refusals.length === 0 &&
       !usesMetadataSymbol(this.#closures, this.#options)
     )
       return { modules: undefined, warnings: this.#warnings }
@@ -186,6 +188,7 @@ export class ModulePlanner {
       classes,
       variablesRead: this.#variablesRead(running),
       states: changed.states,
+      ...(statics.length > 0 && { statics }),
       paths,
       refusals: [...this.#refusals, ...missing.refusals],
       ...(hasMetadataSymbol() && { hasMetadataSymbol: true }),

@@ -34,7 +34,7 @@ export interface PackageCheck {
 
 /** The packages and values that this thread has captured. Local tasks use these, whichever loader brought them. */
 const capturedRoots = new Set<string>()
-const capturedValues = new Map<string, unknown>()
+const capturedValues = new Map<string, [name: PackageReference, value: unknown]>()
 /** The modules that were preloaded, by file. */
 const namespaces = new Map<string, unknown>()
 
@@ -73,7 +73,8 @@ export class Packages {
 
   /** Resolves a reference in this process. @throws PACKAGE_MISSING */
   named(name: PackageReference): unknown {
-    if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
+    const captured = name.place && capturedValues.get(keyOf(name))
+    if (captured !== undefined) return captured[1]
     const file = this.fileOf(name)
     const valueAt = innerClassName(name.path) === undefined ? memberAt : innerClassAt
     const imported = valueAt(namespaces.get(file), name.path)
@@ -218,8 +219,13 @@ export function capturedName(name: PackageReference, value: unknown): PackageRef
     place: { root: root.startsWith(prefix + sep) ? root.slice(prefix.length) : root, file },
   }
   capturedRoots.add(root)
-  capturedValues.set(keyOf(named), value)
+  capturedValues.set(keyOf(named), [named, value])
   return named
+}
+
+/** The values of packages that this thread has captured. */
+export function capturedExports(): MapIterator<[name: PackageReference, value: unknown]> {
+  return capturedValues.values()
 }
 
 /** Every peer has Shoal itself. */

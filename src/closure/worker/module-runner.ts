@@ -1,11 +1,13 @@
 import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { declareClass } from '../../rows/index.ts'
 import { jobRefusal } from '../job-refusal.ts'
 import { stateDigest } from '../hidden-state.ts'
 import { CLASS_REMEDY, settingsMissing } from '../forbidden-effects.ts'
 import { importedValue, standIns, topLevels } from '../imported-values.ts'
+import { staticDigest } from '../classes/package-statics.ts'
 import { threadPackages } from '../packages/packages.ts'
 import { preloadPackages } from '../deserialize/preload.ts'
 import { deserializeClosure, deserializeValue, type DeserializeContext } from '../deserialize/deserialize.ts'
@@ -16,6 +18,7 @@ import {
   stepKey,
   type EverywhereStep,
   type ExpectedState,
+  type ExpectedStatic,
   type ModuleStep,
   type VariableCopy,
   type WorkerModules,
@@ -39,6 +42,8 @@ const results = new Map<string, unknown>()
 const calls = new Map<string, number>()
 /** The expected states that a constant has had. Tasks may change it afterwards. */
 const confirmed = new Set<string>()
+/** The last such state of each static field of a package. */
+const confirmedStatics = new Map<string, string>()
 
 const loader = new ModuleLoader((url, make) => once(everywhereKey(url, textOf(make), calls), make))
 
@@ -110,6 +115,22 @@ export function checkStates(states: readonly ExpectedState[]): void {
     const own = stateDigest(importedValue({ from: url, path: [name] }))
     if (own !== undefined && own !== digest) throw jobRefusal(reason)
     confirmed.add(key)
+  }
+}
+
+/** @throws CLOSURE_REFUSED if the program has changed a static field of a package's class, and the steps have not */
+export function checkStatics(statics: readonly ExpectedStatic[]): void {
+  for (const expected of statics) {
+    const { name, depth, field, digest, reason } = expected
+    const key = JSON.stringify([name, depth, field])
+    if (confirmedStatics.get(key) === digest) continue
+    // A class that cannot be found fails only the tasks that use it.
+    const own = staticDigest(
+      orUndefined(() => threadPackages().named(name)),
+      expected,
+    )
+    if (own !== undefined && own !== digest) throw jobRefusal(reason)
+    confirmedStatics.set(key, digest)
   }
 }
 

@@ -31,6 +31,7 @@ export async function loadModules({
       refresh(context) {
         const changed = runner?.refreshCopies(wanted.copies, context)
         runner?.checkStates(wanted.states ?? [])
+        runner?.checkStatics(wanted.statics ?? [])
         return new Set(changed?.map(keyOf))
       },
     }

@@ -69,6 +69,9 @@ const workerModules: z.ZodType<WorkerModules> = z.object({
     .array(z.object({ path: text, source: path, identity: text, reason: text.exactOptional() }))
     .exactOptional(),
   states: z.array(z.object({ url, name: text, digest: text, reason: text })).exactOptional(),
+  statics: z
+    .array(z.object({ name: packageName, depth: z.number(), field: text, digest: text, reason: text }))
+    .exactOptional(),
   refusals: z.array(text).exactOptional(),
 })
 
