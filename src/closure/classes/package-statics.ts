@@ -15,8 +15,11 @@ import { capturedExports } from '../packages/packages.ts'
  * classes. They compare the fields that a class's methods can change with the program's.
  */
 
-/** The source of each class, and whether its fields are state. */
-const analyses = new WeakMap<Function, { texts: string[]; fields: Map<string, boolean> }>()
+/** The source of each class, the parts of it that were parsed, and whether its fields are state. */
+const analyses = new WeakMap<
+  Function,
+  { texts: string[]; sites: Map<string, Site[]>; fields: Map<string, boolean> }
+>()
 
 /** The state of the classes that closures and broadcasts have named so far. @param roots The folders of the job's packages. */
 export function expectedStatics(roots: ReadonlySet<string | undefined>): ExpectedStatic[] {
@@ -65,25 +68,34 @@ function digestOf(value: unknown): string | undefined {
 }
 
 function isState(type: Function, field: string, value: unknown): boolean {
-  const { texts, fields } = analyses.getOrInsertComputed(type, () => ({
+  const code = analyses.getOrInsertComputed(type, () => ({
     texts: codeOf(type),
+    sites: new Map(),
     fields: new Map(),
   }))
-  return fields.getOrInsertComputed(field, () => {
+  return code.fields.getOrInsertComputed(field, () => {
     // Most functions are methods, which are not worth parsing for.
     const use = new RegExp(`\\.${RegExp.escape(field)}${typeof value === 'function' ? '\\s*=[^=]' : ''}`)
-    return texts.some(text => use.test(text)) && isChangedForOthers(field, texts)
+    if (!code.texts.some(text => use.test(text))) return false
+    const users = code.texts.filter(text => text.includes(`.${field}`))
+    return isChangedForOthers(
+      field,
+      code.sites.getOrInsertComputed(users.join(), () => syntaxOf(users)),
+    )
   })
 }
 
-/** Whether a method changes the field for other code to read. Caches, and counters of instances or calls, differ harmlessly. */
-function isChangedForOthers(field: string, texts: readonly string[]): boolean {
-  const expressions = texts
-    .filter(text => text.includes(`.${field}`))
-    .flatMap(text => [`(${text})`, `({${text}})`].find(each => parseProgram(each) !== undefined) ?? [])
-  // One program, because the analysis compares positions.
+/** Parses functions as one program, because the analysis compares positions. */
+function syntaxOf(texts: readonly string[]): Site[] {
+  const expressions = texts.flatMap(
+    text => [`(${text})`, `({${text}})`].find(each => parseProgram(each) !== undefined) ?? [],
+  )
   const program = parseProgram(expressions.join(';\n'))
-  const sites = program === undefined ? [] : sitesOf(program)
+  return program === undefined ? [] : sitesOf(program)
+}
+
+/** Whether a method changes the field for other code to read. Caches, and counters of instances or calls, differ harmlessly. */
+function isChangedForOthers(field: string, sites: readonly Site[]): boolean {
   const mentions = sites.filter(({ node }) => fieldName(node) === field)
   const { changes, isCache } = accessAt(mentions, sites)
   if (isCache || !changes.some(({ site }) => isInMethod(site))) return false
@@ -97,7 +109,9 @@ function codeOf(type: Function): string[] {
   const methods = [type, type.prototype]
     .flatMap(holder => Object.values(Object.getOwnPropertyDescriptors(holder)))
     .flatMap((descriptor): unknown[] => Object.values(descriptor))
-    .flatMap(each => (typeof each === 'function' && each !== type ? textOf(each) : []))
+    .flatMap(each => (typeof each === 'function' ? textOf(each) : []))
+    // A function that defines the class, such as lodash's `runInContext`, assigns the fields of another copy.
+    .filter(each => !each.includes(text))
   return /^class\b/.test(text) ? [text, ...methods.filter(each => !text.includes(each))] : methods
 }
 

@@ -1,5 +1,7 @@
+import lodash from 'lodash'
 import { Matrix, SymmetricMatrix } from 'ml-matrix'
 import { afterAll, describe, expect, test } from 'vitest'
+import { captureJob } from '../../../src/closure/index.ts'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
@@ -162,6 +164,11 @@ describe("a static field of a package's class", () => {
 
   test('may be a counter, a cache or a flag for lazy work', async () => {
     expect(await run(`const value = new Length(3), text = value.format(); ${FORMAT}`)).toBe('3 m')
+  })
+
+  test('is no concern in lodash, one of whose functions assigns all fields of a new copy', () => {
+    const fn = (): number => lodash([1, 2]).sum()
+    expect(captureJob([{ fn, options: {} }], {}, []).modules).toBeUndefined()
   })
 
   test('may be changed by the tasks of an earlier job', async () => {
