@@ -1,7 +1,8 @@
 import lodash from 'lodash'
 import { Matrix, SymmetricMatrix } from 'ml-matrix'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { captureJob } from '../../../src/closure/index.ts'
+import { everywhereCalls } from '../../../src/closure/modules/everywhere.ts'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
@@ -168,7 +169,7 @@ describe("a static field of a package's class", () => {
 
   test('is no concern in lodash, one of whose functions assigns all fields of a new copy', () => {
     const fn = (): number => lodash([1, 2]).sum()
-    expect(captureJob([{ fn, options: {} }], {}, []).modules).toBeUndefined()
+    expect(captureJob([{ fn, options: {} }], {}, []).modules?.workers.statics).toBeUndefined()
   })
 
   test('may be changed by the tasks of an earlier job', async () => {
@@ -183,8 +184,9 @@ describe("a static field of a package's class", () => {
     expect(await run(body, { runtimeEnv: { modules: 'import' } })).toBe(3)
   })
 
-  // Last, because every later job of this process would run the call.
   test('is the same on workers if everywhere() changes it', async () => {
+    // Later jobs of this process would run the call too.
+    onTestFinished(() => void everywhereCalls.pop())
     const body = `const value = new Length(3); everywhere(() => value.useFeet()); ${FORMAT}`
     expect(await run(body)).toBe('3 ft')
   })
