@@ -1,7 +1,7 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/aggregates/grouping.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { isRandomCall, isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
+import { isRandomCall, resultsOf, windowsOf } from '../../parser/functions.ts'
 import { bareName, constant, positionOf, signature } from '../../parser/nodes.ts'
 import {
   expressionsIn,
@@ -29,7 +29,7 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
   const changesRows =
     planning.functions.isGrouped(query) ||
     windowsOf(query).length > 0 ||
-    ownExpressions(query.select_list).some(isUnnest)
+    ownExpressions(query.select_list).some(each => planning.functions.isUnnesting(each))
   if (!changesRows || !callsRandom([query.where_clause, overRows(query, planning)])) return query
   const outer = await fromFirst(query, planning)
   const from = outer.from_table

@@ -4,7 +4,7 @@ import { planModifiers, resultModifiersOf } from '../../planner/result-modifiers
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { rescan, type PlannerContext } from '../../planner/planner-context.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { isRandomCall, isUnnest } from '../../parser/functions.ts'
+import { isRandomCall } from '../../parser/functions.ts'
 import {
   argumentsOf,
   calledName,
@@ -134,7 +134,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
     VALUE_CLASSES.has(part.class) ||
     part.type === 'GROUPING_FUNCTION' ||
     functions.isAggregate(part) ||
-    isUnnest(part)
+    functions.isUnnesting(part)
   )
     return true
   // Lambda parameters look like columns, and the receiver of a method call does not.

@@ -1,6 +1,5 @@
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { isUnnest } from '../../parser/functions.ts'
 import { column, conjuncts, derivedTable, select, star } from '../../parser/nodes.ts'
 import {
   fromsIn,
@@ -75,6 +74,6 @@ function isPlain(query: Select, { functions }: PlannerContext): boolean {
   return (
     query.where_clause === null &&
     functions.isLinear(query) &&
-    !ownExpressions(query.select_list).some(isUnnest)
+    !ownExpressions(query.select_list).some(each => functions.isUnnesting(each))
   )
 }

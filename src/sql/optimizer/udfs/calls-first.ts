@@ -6,7 +6,7 @@
  *
  *   SELECT k, sum(q) FROM (SELECT k, f(x) + 1 AS q FROM t WHERE g(x)) GROUP BY k
  */
-import { isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
+import { resultsOf, windowsOf } from '../../parser/functions.ts'
 import {
   copied,
   isExpression,
@@ -68,7 +68,7 @@ function perRowOfFrom({ query, meaningOf }: ResolvedSelect, { functions }: RuleC
   const windows = windowsOf(query)
   if (windows.length > 0) return windows.flatMap(operandsOf)
   const clauses = [query.select_list, query.modifiers.filter(({ type }) => !type.startsWith('LIMIT'))]
-  return outermost(clauses, each => !ownExpressions(each).some(isUnnest))
+  return outermost(clauses, each => !ownExpressions(each).some(part => functions.isUnnesting(part)))
 }
 
 function outermost(tree: unknown, matches: (expression: Expression) => boolean): Expression[] {

@@ -5,7 +5,7 @@
  *
  *   SELECT f(x) FROM (SELECT x FROM t ORDER BY y LIMIT 100)
  */
-import { isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
+import { resultsOf, windowsOf } from '../../parser/functions.ts'
 import { positionOf, select } from '../../parser/nodes.ts'
 import { copied, ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { isConstant } from '../../planner/aggregates/grouping.ts'
@@ -64,7 +64,7 @@ async function afterWindows(
 
 async function afterModifiers(query: Select, context: RuleContext): Promise<Select | undefined> {
   const { select_list: items, modifiers } = query
-  if (ownExpressions(items).some(isUnnest)) return undefined
+  if (ownExpressions(items).some(each => context.functions.isUnnesting(each))) return undefined
   const terms: Expression[] = []
   for (const modifier of modifiers) {
     if (modifier.type === 'ORDER_MODIFIER') terms.push(...modifier.orders.map(each => each.expression))

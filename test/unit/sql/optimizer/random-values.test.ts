@@ -59,6 +59,15 @@ test('a fixed-size sample is drawn from all files, before WHERE is applied', asy
 })
 
 test.for([
+  [`select regexp_split_to_table('a b c', ' ') || id as v from m using sample 5 rows`, 15],
+  [`select generate_subscripts([id, id], 1), random() as v from m where random() < 2`, 6000],
+  [`select generate_subscripts([id, id], 1) + random() as v, unnest([1, 2]) from m`, 6000],
+] as const)('a macro that unnests gives its rows as unnest() does: %s', async ([sql, count]) => {
+  const found = await drawn(`select count(*) as n, count(distinct v) as different from (${sql})`)
+  expect(found).toEqual([{ n: count, different: count }])
+})
+
+test.for([
   `select count(*) from m using sample 10% (bernoulli, 42)`,
   `select count(*) from m using sample reservoir(10%)`,
   `select site from m group by site having random() < 0.5`,

@@ -62,6 +62,8 @@ test.for([
   'select id, f(id) from t qualify row_number() over (partition by f(k) order by id) < 9 order by id',
   'select f(id) from t union all select k from t union all select f(k) from t',
   'select unnest([f(id), k]) as n from t order by n',
+  'select f(id), id + 0 * generate_subscripts([id, k], 1) from t order by id limit 6',
+  'select f(id) + generate_subscripts([id, k], 1) as a, unnest([1, 2]) as b from t order by all',
   'select list_transform([id, 1], lambda n: f(n)) as l from t',
 ])('costly calls run on all workers, and the rows keep their order: %s', async sql => {
   expect(await planOf(sql)).toContain(SPREAD)
