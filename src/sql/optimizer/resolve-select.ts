@@ -94,6 +94,7 @@ function explicitGroups(
  * Restates clauses of a grouped SELECT over its groups, which become the derived table `alias`. Only keys and
  * aggregates move into that table: a cast must not fail for a group that HAVING or QUALIFY drops.
  * @param passed Receives the table's items, keyed by `meaningOf`.
+ * @throws NotDistributable
  */
 export function overGroups<Tree>(
   clauses: Tree,
@@ -102,7 +103,7 @@ export function overGroups<Tree>(
   { catalog, functions }: RuleContext,
 ): Tree {
   const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
-  return rewritten(clauses, each => {
+  const restated = rewritten(clauses, each => {
     const meaning = meaningOf(each)
     if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
       return each.class === 'LAMBDA' ? each : undefined
@@ -110,4 +111,7 @@ export function overGroups<Tree>(
     passed.set(meaning, item)
     return qualified(alias, item.alias)
   })
+  if (functions.aggregatesIn(restated).length > 0)
+    throw new NotDistributable('an aggregate in a lambda would aggregate the groups instead of their rows')
+  return restated
 }

@@ -35,13 +35,7 @@ function afterGroups(resolved: ResolvedSelect, context: RuleContext): Select | u
   const passed = new Map<string, Expression>()
   const { select_list: items, having, qualify, modifiers } = query
   const outer = overGroups({ items, having, qualify, modifiers }, resolved, { alias, passed }, context)
-  // An aggregate left in a lambda would now aggregate the groups.
-  if (
-    passed.size === 0 ||
-    !context.binder.callsUdf(outer) ||
-    context.functions.aggregatesIn(outer).length > 0
-  )
-    return undefined
+  if (passed.size === 0 || !context.binder.callsUdf(outer)) return undefined
   const groups = { ...query, select_list: [...passed.values()], having: null, qualify: null, modifiers: [] }
   return {
     ...select(outer.items, fenced(groups, alias)),

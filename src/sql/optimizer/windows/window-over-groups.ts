@@ -28,8 +28,6 @@ export const windowOverGroups: OptimizerRule = {
     const passed = new Map<string, Expression>()
     const clauses = { items: query.select_list, qualify: query.qualify, modifiers: query.modifiers }
     const outer = overGroups(clauses, resolved, { alias, passed }, context)
-    // An aggregate left in a lambda would now aggregate the groups.
-    if (functions.aggregatesIn(outer).length > 0) return undefined
     const items = passed.size > 0 ? [...passed.values()] : [named(constant(1), '__group')]
     const groups = { ...query, select_list: items, qualify: null, modifiers: [] }
     return {

@@ -44,6 +44,14 @@ test('a condition still guards a cast when its join is split', async () => {
   expect(await table.explain()).toContain('join-over-or')
 })
 
+test('an aggregate in a lambda counts the rows of each group, beside a large subquery', async () => {
+  const mesh = createLocal({ files: { '/t.csv': 'k\n1\n1\n1\n2\n' } })
+  const sql = `select list_transform([0], lambda n: n + count(*))[1] as n from '/t.csv' t group by k
+    having exists (from '/t.csv' u where u.k = t.k) order by 1`
+  const table = mesh.sql(sql, { tuning: WAYS['by key'], integers: 'number' })
+  expect(await table.collect()).toEqual([{ n: 1 }, { n: 3 }])
+})
+
 test('an equality under OR is not made a join key if the tables already have join keys', async () => {
   const mesh = createLocal({ files: { '/t.csv': 'id,other,kind\n1,2,a\n2,1,a\n' } })
   const sql = `select count(*) from '/t.csv' t, '/t.csv' a, '/t.csv' b where a.id = t.id and b.id = t.other
