@@ -55,7 +55,7 @@ export function isMergedBeside(expression: Expression | null, part: From, from: 
   )
 }
 
-/** The leaves that the rest of a query can name. */
+/** The items of FROM that the rest of a query can name, which excludes the right side of a semi or anti join. */
 export function visibleLeavesOf(from: From): From[] {
   if (from.type !== 'JOIN') return leavesOf(from)
   return [...visibleLeavesOf(from.left), ...(isSemi(from) ? [] : visibleLeavesOf(from.right))]
@@ -114,11 +114,14 @@ export class FromColumns {
     if (isSemi(from)) return left
     const right = this.starOf(from.right)
     for (const name of from.using_columns) {
-      const [a, b] = [meantBy(name, left), meantBy(name, right)]
-      if (a === undefined || b === undefined) throw new NotDistributable(`${name} may mean two things`)
-      right.splice(right.indexOf(b), 1)
-      a.leaf = from.join_type === 'FULL' ? undefined : from.join_type === 'RIGHT' ? b.leaf : a.leaf
-      a.isMerged = true
+      const kept = meantBy(name, left)
+      const dropped = meantBy(name, right)
+      if (kept === undefined || dropped === undefined)
+        throw new NotDistributable(`${name} of USING may mean two things`)
+      right.splice(right.indexOf(dropped), 1)
+      kept.leaf =
+        from.join_type === 'FULL' ? undefined : from.join_type === 'RIGHT' ? dropped.leaf : kept.leaf
+      kept.isMerged = true
     }
     return [...left, ...right]
   }
@@ -154,31 +157,34 @@ export async function expandStars(query: Select, planning: PlannerContext): Prom
     const expanded = expansionOf(item, from, await FromColumns.of(from, planning))
     const wanted = await planning.binder.describe(select([item], from))
     if (signature(await planning.binder.describe(select(expanded, from))) !== signature(wanted))
-      throw new NotDistributable('the columns of its * are in doubt')
+      throw new NotDistributable('DuckDB expands its * to other columns')
     items.push(...expanded)
   }
   query.select_list = items
   const rest = [items, from, query.where_clause, query.group_expressions, query.having, query.qualify]
-  if (
+  const parts = ownExpressions([rest, query.modifiers])
+  if (parts.some(each => each.class === 'POSITIONAL_REFERENCE'))
+    throw new NotDistributable('a rewrite would move the column that #1 names by its position')
+  // ORDER BY ALL is parsed as a star too, but has no pattern.
+  const hasColumns =
     ownExpressions(rest).some(each => each.class === 'STAR') ||
-    ownExpressions([rest, query.modifiers]).some(
-      each => each.class === 'POSITIONAL_REFERENCE' || (each.class === 'STAR' && each.expr),
-    )
-  )
-    throw new NotDistributable('it has COLUMNS or #1')
+    parts.some(each => each.class === 'STAR' && each.expr)
+  if (hasColumns) throw new NotDistributable('a rewrite would change the columns that COLUMNS matches')
 }
 
 function expansionOf(item: ExpressionOf<'STAR'>, from: From, columns: FromColumns): Expression[] {
   const { relation_name: alias, exclude_list: excluded, replace_list: replaced } = item
   const source = alias === '' ? from : leavesOf(from).find(leaf => folded(leaf.alias) === folded(alias))
-  if (source === undefined || item.columns || item.alias !== '' || item.rename_list.length > 0)
-    throw new NotDistributable('it has COLUMNS, RENAME or the fields of a struct')
+  if (source === undefined) throw new NotDistributable('its * expands a struct, not a table')
+  if (item.columns || item.alias !== '' || item.rename_list.length > 0)
+    throw new NotDistributable('its * has COLUMNS, RENAME or an alias, which only DuckDB expands')
   return columns.starOf(source).flatMap(({ name, leaf, isMerged }) => {
-    const is = (other: string): boolean => folded(other) === folded(name)
-    const tables = item.qualified_exclude_list.filter(each => is(each.column))
+    const isThisColumn = (other: string): boolean => folded(other) === folded(name)
+    const tables = item.qualified_exclude_list.filter(each => isThisColumn(each.column))
     if (isMerged && tables.length > 0) throw new NotDistributable('it excludes one side of a USING column')
-    if (excluded.some(is) || tables.some(each => folded(each.table) === folded(leaf!.alias))) return []
-    const replacement = replaced.find(({ key }) => is(key))
+    if (excluded.some(isThisColumn) || tables.some(each => folded(each.table) === folded(leaf!.alias)))
+      return []
+    const replacement = replaced.find(({ key }) => isThisColumn(key))
     if (replacement !== undefined) return [named(copied(replacement.value), replacement.key)]
     return [isMerged ? column(name) : qualified(leaf!.alias, name)]
   })

@@ -8,7 +8,7 @@ import type { BaseTable, Query, Select } from '../parser/tree.ts'
 /**
  * An SQL-to-SQL rule that turns a query into an equivalent one that distributes better. `apply` receives its own copy
  * of the tree, and declines by returning undefined or throwing `NotDistributable`. A rule judges its own benefit, and
- * must not match its output. The stages are:
+ * must not match its output. Its file begins with an example. The stages are:
  *
  * - 'written': the original query, with CTEs and volatile functions.
  * - 'nested': CTEs are inlined or materialized, but derived tables and subqueries have not run.
@@ -16,7 +16,9 @@ import type { BaseTable, Query, Select } from '../parser/tree.ts'
  * - 'select': the same, for a SELECT that is about to be partitioned.
  * - 'costly': as 'inlined', for a query with costly udfs whose input is too small to occupy all workers.
  *
- * A rule whose partitioning SQL cannot express returns the query's last step instead.
+ * To materialize a query is to run it first, and to read its written result in its place. A step is one SQL text that
+ * several tasks run, each on its part of the input. A rule whose partitioning SQL cannot express returns the query's last
+ * step instead of a query.
  */
 export type OptimizerRule = { /** Its file name, which explain() shows. */ name: string } & (
   | {

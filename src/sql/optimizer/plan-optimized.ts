@@ -79,14 +79,15 @@ async function normalized(query: Query, { catalog }: PlannerContext): Promise<Qu
   return tree
 }
 
-/** @throws NotDistributable */
+/** Cancels a rewrite that does not bind, changes the result's types, or cannot be planned as it intends. @throws NotDistributable */
 async function checked(query: Query, context: RuleContext): Promise<Query> {
   if (!haveSameTypes(await context.binder.describe(query), context.columns))
     throw new NotDistributable('a rewrite would change its types')
-  // A fenced query that cannot be materialized would match the rule again. One that reads a CTE cannot bind yet.
-  const isOwn = (inner: Query): boolean =>
+  // A rule adds OFFSET 0 as a fence to a query that must run first. If it cannot, the rule would match again. One that reads a
+  // CTE cannot bind yet.
+  const readsNoCte = (inner: Query): boolean =>
     tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))
   for (const inner of queriesIn(Object.values(query)))
-    if (isFenced(inner) && isOwn(inner)) await checkRunsFirst(inner, context)
+    if (isFenced(inner) && readsNoCte(inner)) await checkRunsFirst(inner, context)
   return query
 }

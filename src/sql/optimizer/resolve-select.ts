@@ -20,6 +20,12 @@ export interface ResolvedSelect {
 /**
  * Resolves stars, GROUP BY ALL and select aliases, so that each expression can move to another SELECT. The items lose
  * their aliases, so an unresolved reference fails to bind instead of being captured by another column.
+ *
+ * Before:
+ *   SELECT month(ts) AS m, sum(n) AS total FROM t GROUP BY ALL HAVING total > 9 ORDER BY m
+ * After:
+ *   SELECT month(ts), sum(n) FROM t GROUP BY month(ts) HAVING sum(n) > 9 ORDER BY 1
+ *
  * @throws NotDistributable
  */
 export async function resolveSelect(given: Select, context: RuleContext): Promise<ResolvedSelect> {
@@ -78,11 +84,13 @@ function explicitGroups(
   const { sets } = grouping
   const all = grouping.keys.map(key => named(key, ''))
   const keys = [...new Map(all.map(key => [grouping.meaningOf(key), key])).values()]
-  const isOdd =
-    sets.length > 1
-      ? keys.length < all.length || keys.some(isConstant)
-      : keys.some(key => positionOf(key) !== undefined)
-  if (isOdd) throw new NotDistributable('it groups by a constant, or by a key twice')
+  if (sets.length > 1) {
+    // The sets name their keys by position.
+    if (keys.length < all.length) throw new NotDistributable('its grouping sets have a key twice')
+    // It is NULL in the sets that lack it, which a copy of the constant above the groups would not be.
+    if (keys.some(isConstant)) throw new NotDistributable('a key of its grouping sets is constant')
+  } else if (keys.some(key => positionOf(key) !== undefined))
+    throw new NotDistributable('a constant key would be read as the position of an item')
   return {
     group_expressions: keys,
     group_sets: sets.length === 1 ? [[...keys.keys()]] : sets,
@@ -92,7 +100,8 @@ function explicitGroups(
 
 /**
  * Restates clauses of a grouped SELECT over its groups, which become the derived table `alias`. Only keys and
- * aggregates move into that table: a cast must not fail for a group that HAVING or QUALIFY drops.
+ * aggregates move into that table: a cast must not fail for a group that HAVING or QUALIFY drops. So
+ * `k + sum(n)` becomes `alias.g0 + alias.g1`, and the table gets the items `k AS g0, sum(n) AS g1`.
  * @param passed Receives the table's items, keyed by `meaningOf`.
  * @throws NotDistributable
  */

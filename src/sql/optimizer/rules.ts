@@ -36,7 +36,7 @@ import { windowOverJoin } from './windows/window-over-join.ts'
 export const OPTIMIZER_RULES: readonly OptimizerRule[] = [
   seededRandom,
   fuseOuterQuery,
-  // Costly udf calls get a linear SELECT of their own, as late as possible, whose rows are then divided.
+  // Costly udf calls get a SELECT that only filters and projects, as late as possible. Its rows are then divided.
   callsLast,
   callsFirst,
   spreadCalls,

@@ -1,3 +1,15 @@
+/**
+ * Staging extracts a join subtree into a derived table that runs first, with predicate and projection pushdown.
+ *
+ * Before:
+ *   SELECT u.name, topic FROM e JOIN u USING (user_id) JOIN p USING (page_id) WHERE e.n > 0
+ * After:
+ *   SELECT j.name, topic
+ *   FROM (SELECT u.name, page_id FROM e JOIN u USING (user_id) WHERE e.n > 0) j JOIN p USING (page_id)
+ *
+ * Unqualified names are never resolved. The derived table exposes each one that the query mentions and that is
+ * unambiguous in the subtree, so they keep their meaning. A missed reference fails to bind, which cancels the rule.
+ */
 import { folded } from '../duckdb/sql-text.ts'
 import { sidesOf } from '../planner/query-analysis.ts'
 import type { PlannerContext } from '../planner/planner-context.ts'
@@ -42,18 +54,6 @@ import {
 import { conjunction, fenced, named, qualified } from './trees.ts'
 import { isMethodCall } from '../parser/method-calls.ts'
 
-/**
- * Extracts a join subtree into a derived table that runs first, with predicate and projection pushdown.
- *
- *   SELECT u.name, topic FROM e JOIN u USING (user_id) JOIN p USING (page_id) WHERE e.n > 0
- *
- *   SELECT j.name, topic
- *   FROM (SELECT u.name, page_id FROM e JOIN u USING (user_id) WHERE e.n > 0) j JOIN p USING (page_id)
- *
- * Unqualified names are never resolved. The derived table exposes each one that the query mentions and that is
- * unambiguous in the subtree, so they keep their meaning. A missed reference fails to bind, which cancels the rule.
- */
-
 interface StageOptions {
   /** Selects the WHERE conjuncts to push down, where that is safe. @default all */
   moves?: (conjunct: Expression) => boolean
@@ -64,7 +64,7 @@ interface StageOptions {
 /** A copy of the query whose FROM and WHERE run first. Conjuncts that use aliases of its select list stay outside. @throws NotDistributable */
 export async function fromFirst(query: Select, planning: PlannerContext): Promise<Select> {
   const copy = copied(query)
-  await stage(copy, copy.from_table, planning)
+  await stageSubtree(copy, copy.from_table, planning)
   return copy
 }
 
@@ -82,14 +82,19 @@ export function dropStarOfExists(holder: Select, query: Query, { functions }: Pl
     holder.select_list = [constant(1)]
 }
 
-/** Mutates the tree. @param part A node of the query's FROM. @returns the SELECT that runs first @throws NotDistributable */
-export async function stage(
+/**
+ * Stages a subtree, as shown above. Mutates the tree.
+ * @param part A node of the query's FROM.
+ * @returns the SELECT that runs first
+ * @throws NotDistributable
+ */
+export async function stageSubtree(
   query: Select,
   part: From,
   planning: PlannerContext,
   { moves = () => true, computed = [] }: StageOptions = {},
 ): Promise<Select> {
-  if (query.sample !== null) throw new NotDistributable('it draws a sample')
+  if (query.sample !== null) throw new NotDistributable('its sample must be drawn before WHERE applies')
   await expandStars(query, planning)
   const columns = await FromColumns.of(query.from_table, planning)
   const inside: Expression[] = []
@@ -159,24 +164,24 @@ class ExposedColumns {
   redirect(query: Select): void {
     const outside = joinsOf(query.from_table).filter(join => !joinsOf(this.#part).includes(join))
     const using = outside.flatMap(join => join.using_columns).map(folded)
-    for (const name of using) this.#bare(name)
+    for (const name of using) this.#exposeUnqualified(name)
     const terms = query.modifiers.flatMap(each => (each.type === 'ORDER_MODIFIER' ? each.orders : []))
     const aliases = new Set(query.select_list.map(({ alias }) => folded(alias)))
-    const results = terms
+    const outputTerms = terms
       .map(term => term.expression)
       .filter(each => aliases.has(folded(bareName(each) ?? '.')))
-    this.#redirectIn(query, new Set(), new Set(), results)
+    this.#redirectIn(query, new Set(), new Set(), outputTerms)
     // A USING column takes precedence over that of a later table. In the derived table it would become ambiguous.
-    const own = ownExpressions([
+    const outerParts = ownExpressions([
       query.select_list,
       query.where_clause,
       query.group_expressions,
       query.having,
       query.qualify,
     ])
-    const taken = new Set([...using, ...aliases, ...own.flatMap(parametersOf)])
+    const taken = new Set([...using, ...aliases, ...outerParts.flatMap(parametersOf)])
     const later = leavesOf(query.from_table).filter(leaf => !leavesOf(this.#part).includes(leaf))
-    for (const each of own.filter(part => part.class === 'COLUMN_REF')) {
+    for (const each of outerParts.filter(part => part.class === 'COLUMN_REF')) {
       const name = bareName(each)
       if (name === undefined || taken.has(folded(name))) continue
       const isShared = later.some(leaf => this.#columns.find(leaf, name) !== undefined)
@@ -188,13 +193,13 @@ class ExposedColumns {
   /**
    * @param hidden Table aliases that a nested query shadows.
    * @param ambiguous Nested column names and lambda parameters, whose field accesses look like qualified columns.
-   * @param results ORDER BY terms that name an output column.
+   * @param outputTerms ORDER BY terms that name an output column.
    */
   #redirectIn(
     query: Query,
     hidden: ReadonlySet<string>,
     ambiguous: ReadonlySet<string>,
-    results: readonly Expression[] = [],
+    outputTerms: readonly Expression[] = [],
   ): void {
     const parameters = ownExpressions(Object.values(query)).flatMap(parametersOf)
     const unclear = new Set([...ambiguous, ...parameters])
@@ -215,13 +220,15 @@ class ExposedColumns {
       const leaf = hidden.has(folded(first)) ? undefined : this.#leaves.get(folded(first))
       const name = leaf && this.#columns.namesOf(leaf).find(each => folded(each) === folded(second ?? ''))
       if (leaf === undefined || name === undefined) {
-        const isColumn = this.#bare(first) || unclear.has(folded(first)) || results.includes(node)
+        const isColumn =
+          this.#exposeUnqualified(first) || unclear.has(folded(first)) || outputTerms.includes(node)
         if (leaf !== undefined && !isColumn)
           throw new NotDistributable(`it may use the whole row of ${first}`)
         return true
       }
-      if (unclear.has(folded(first))) throw new NotDistributable(`${first} may mean two things`)
-      const exposed = this.#qualified(leaf, name)
+      if (unclear.has(folded(first)))
+        throw new NotDistributable(`${first} may name a table, or a column or lambda parameter with fields`)
+      const exposed = this.#exposeQualified(leaf, name)
       if (node.class !== 'COLUMN_REF') Object.assign(node, { catalog: this.alias, schema: exposed })
       else {
         if (exposed !== name && fields.length === 0 && items.includes(node)) node.alias ||= name
@@ -231,6 +238,7 @@ class ExposedColumns {
     })
   }
 
+  /** The names that columns may have in a nested query. */
   #namesIn(query: Query): string[] {
     const { relations } = this.#planning.catalog
     return [
@@ -242,8 +250,8 @@ class ExposedColumns {
     ].map(folded)
   }
 
-  /** @returns whether the part has such a column */
-  #bare(name: string): boolean {
+  /** Exposes a column under its own name. @returns whether the subtree has such a column */
+  #exposeUnqualified(name: string): boolean {
     const found = this.#columns.find(this.#part, name)
     if (found === undefined) return false
     const value = found.isMerged ? column(found.name) : qualified(found.leaf!.alias, found.name)
@@ -251,10 +259,10 @@ class ExposedColumns {
     return true
   }
 
-  /** `e.x` and `x` must remain the same column, because GROUP BY may use either. */
-  #qualified(leaf: From, name: string): string {
+  /** @returns its name in the derived table. `e.x` and `x` must remain the same column, because GROUP BY may use either. */
+  #exposeQualified(leaf: From, name: string): string {
     const meaning = JSON.stringify([leaf.alias, name])
-    if (this.#columns.find(this.#part, name)?.leaf === leaf && this.#bare(name)) return name
+    if (this.#columns.find(this.#part, name)?.leaf === leaf && this.#exposeUnqualified(name)) return name
     const item =
       this.#items.get(meaning) ?? named(qualified(leaf.alias, name), this.#planning.catalog.freshName('q'))
     this.#items.set(meaning, item)

@@ -1,3 +1,4 @@
+/** Syntax tree builders for optimizer rules. */
 import { fence } from '../planner/subqueries/inner-queries.ts'
 import type { Binder } from '../parser/binder.ts'
 import { argumentsOf, bareName, columnPath, derivedTable, operation } from '../parser/nodes.ts'
@@ -13,12 +14,10 @@ import {
 } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
 
-/** Syntax tree builders for optimizer rules. */
-
 /** Substitutions for the unqualified columns and tables of a template. */
 type Placeholders = Record<string, Expression | Expression[] | Query | From>
 
-/** Wraps a query in an optimization fence: a derived table that is always materialized first. */
+/** `(query OFFSET 0) alias`: a derived table that the planner always runs first. A LIMIT has that effect already. */
 export function fenced(query: Query, alias: string, names: string[] = []): From {
   const hasLimit = query.modifiers.some(({ type }) => type.startsWith('LIMIT'))
   return derivedTable(hasLimit ? query : { ...query, modifiers: [...query.modifiers, fence()] }, alias, names)
@@ -61,6 +60,8 @@ export async function expressionOf(
 /**
  * Parses a template, replacing each unqualified column or table `x` by a copy of `placeholders.x` under the template's
  * alias. An array is spliced into the enclosing list and keeps its own aliases. Substitution is not recursive.
+ *
+ * `SELECT max(x) FROM source` with `a + 1` for `x` and a query for `source` gives `SELECT max(a + 1) FROM (query)`.
  */
 export async function selectOf(
   binder: Binder,

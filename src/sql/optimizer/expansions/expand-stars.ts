@@ -1,3 +1,11 @@
+/**
+ * Star expansion: expands COLUMNS, and `*` in an aggregate query, so that each select item is one column.
+ *
+ * Before:
+ *   SELECT max(COLUMNS('^price')) FROM t
+ * After:
+ *   SELECT max(t.price_net) AS price_net, max(t.price_gross) AS price_gross FROM t
+ */
 import { folded } from '../../duckdb/sql-text.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
 import { argumentsOf, itemName, select, withArguments } from '../../parser/nodes.ts'
@@ -15,21 +23,15 @@ import { FromColumns, withoutStars } from '../from-columns.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { named } from '../trees.ts'
 
-/**
- * Star expansion: expands COLUMNS, and `*` in an aggregate query, so that each select item is one column.
- *
- *   SELECT max(COLUMNS('^price')) FROM t
- *
- *   SELECT max(t.price_net) AS price_net, max(t.price_gross) AS price_gross FROM t
- */
 export const expandStars: OptimizerRule = {
   name: 'expand-stars',
   stage: 'inlined',
   async apply(query, context) {
     if (query.type !== 'SELECT_NODE') return undefined
     const stars = ownExpressions(query.select_list).filter(each => each.class === 'STAR')
-    const hinders = stars.some(each => each.columns === true || context.functions.isGrouped(query))
-    return hinders ? await withPlainItems(query, context) : undefined
+    // Elsewhere the planner needs no item for each column, and leaves a plain `*` to DuckDB.
+    const needsExpansion = stars.some(each => each.columns === true || context.functions.isGrouped(query))
+    return needsExpansion ? await withPlainItems(query, context) : undefined
   },
 }
 
@@ -73,14 +75,15 @@ async function expansionOf(
 ): Promise<Expression[]> {
   const star = starIn(expression)
   if (star === undefined) return [expression]
+  // In `* LIKE 'a%'`, the operator applies to the names of the columns, not to their values.
   if (star !== expression && !star.columns) throw new NotDistributable('it filters a star by a pattern')
-  const values = await valuesOf(star, from, planning)
+  const values = await columnsOfStar(star, from, planning)
   return values.map(value =>
     rewritten(expression, each => (each.class === 'STAR' ? copied(value) : undefined)),
   )
 }
 
-async function valuesOf(
+async function columnsOfStar(
   star: ExpressionOf<'STAR'>,
   from: From,
   planning: PlannerContext,
@@ -93,7 +96,8 @@ async function valuesOf(
   const chosen = await planning.binder.describe(select([named(star, '')], from))
   return chosen.map(({ name }) => {
     const [only, other] = all.filter(each => folded(itemName(each)) === folded(name))
-    if (only === undefined || other !== undefined) throw new NotDistributable(`${name} may mean two things`)
+    if (only === undefined || other !== undefined)
+      throw new NotDistributable(`COLUMNS matches ${name}, which is not the name of exactly one column`)
     return only
   })
 }

@@ -1,3 +1,13 @@
+/**
+ * PIVOT pre-aggregation: a plain GROUP BY computes the cells, and each task then pivots its own groups. An empty cell
+ * must still yield 0 for a count (the COUNT bug), which `cellOf` handles.
+ *
+ * Before:
+ *   PIVOT t ON kind IN ('a', 'b') USING sum(n) GROUP BY shop
+ * After:
+ *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2)
+ *   ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
+ */
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
@@ -20,15 +30,6 @@ import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, RuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
 
-/**
- * PIVOT pre-aggregation: a plain GROUP BY computes the cells, and each task then pivots its own groups. An empty cell
- * must still yield 0 for a count (the COUNT bug), which `cellOf` handles.
- *
- *   PIVOT t ON kind IN ('a', 'b') USING sum(n) GROUP BY shop
- *
- *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2)
- *   ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
- */
 export const pivotCellsFirst: OptimizerRule = {
   name: 'pivot-cells-first',
   stage: 'inlined',
@@ -41,6 +42,7 @@ export const pivotCellsFirst: OptimizerRule = {
   },
 }
 
+/** UNPIVOT has the same node, without aggregates. */
 function isPivot(from: From): from is Pivot {
   return from.type === 'PIVOT' && from.aggregates.length > 0
 }
@@ -49,13 +51,16 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   const { binder, catalog, functions, runner } = context
   const calls = pivot.aggregates.map(each => {
     const [call, other] = functions.aggregatesIn(each)
-    if (call === undefined || other !== undefined || call.filter)
-      throw new NotDistributable('its PIVOT has a FILTER')
+    if (call === undefined || other !== undefined)
+      throw new NotDistributable('a cell of its PIVOT is not made of exactly one aggregate')
+    if (call.filter) throw new NotDistributable('its PIVOT has a FILTER')
     return call
   })
   const columns = withUniqueNames(await binder.describe(select([star()], pivot)))
+  // An empty text becomes such a column, which the SQL of a later step could not name.
   if (columns.some(({ name }) => name === '')) throw new NotDistributable('a column of its PIVOT has no name')
   const unnamed = await binder.describe(select([star()], { ...pivot, column_name_alias: [] }))
+  // The output has the groups first, and then a column for each aggregate and combination of values.
   const width = pivot.pivots.reduce((product, { entries }) => product * entries.length, calls.length)
   const groups = unnamed.slice(0, -width).map(({ name }, at) => named(column(name), `__g${at}`))
   // PIVOT compares its values as strings.
@@ -110,6 +115,7 @@ async function cellOf(call: Expression, name: string, source: From, binder: Bind
     `SELECT COLUMNS(*)::VARCHAR FROM (${await binder.print(empty)})`,
   )
   if (row![0] === null) return await binder.expression(`any_value(${name})`)
-  if (Number(row![0]) !== 0) throw new NotDistributable(`its PIVOT calls ${calledName(call)}()`)
+  if (Number(row![0]) !== 0)
+    throw new NotDistributable(`${calledName(call)}() gives an empty cell of its PIVOT neither NULL nor 0`)
   return await binder.expression(`coalesce(any_value(${name}), 0)`)
 }

@@ -1,3 +1,12 @@
+/**
+ * Two-phase aggregation for SUMMARIZE: each task emits one partial row per column, and one task merges them.
+ *
+ * Before:
+ *   SUMMARIZE SELECT a, b FROM t
+ * After:
+ *   each task: SELECT unnest([1, 2]) AS place, unnest([min(a), min(b)]) AS min, … FROM (SELECT a, b FROM t)
+ *   merge:     SELECT ['a', 'b'][place] AS column_name, min(min)::VARCHAR AS min, … FROM partial GROUP BY place ORDER BY place
+ */
 import { renamed } from '../../duckdb/sql-text.ts'
 import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
@@ -9,14 +18,6 @@ import { fromsIn, replaceNode } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { summaryOf } from './summary-sql.ts'
 
-/**
- * Two-phase aggregation for SUMMARIZE: each task emits one partial row per column, and one task merges them.
- *
- *   SUMMARIZE SELECT a, b FROM t
- *
- *   parts: SELECT unnest([1, 2]) AS place, unnest([min(a), min(b)]) AS min, … FROM (SELECT a, b FROM t)
- *   SELECT ['a', 'b'][place] AS column_name, min(min)::VARCHAR AS min, … FROM parts GROUP BY place ORDER BY place
- */
 export const summarizeInParts: OptimizerRule = {
   name: 'summarize-in-parts',
   stage: 'inlined',
@@ -24,6 +25,7 @@ export const summarizeInParts: OptimizerRule = {
     const { binder, catalog, runner } = context
     const from = fromsIn(query).find(each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY')
     if (from?.type !== 'SHOW_REF' || from.query === null) return undefined
+    // The merge imitates DuckDB's estimate of distinct values, which another version may compute differently.
     if (!(await knowsDistinctCount(binder))) return undefined
     // DuckDB's summary shows the type of an untyped NULL, which no shuffle keeps.
     if (await hasNullColumn(from.query, binder)) return undefined

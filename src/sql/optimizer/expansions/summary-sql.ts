@@ -40,18 +40,22 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
   const byName = new Map(columns.map(({ type }) => [sqlName(type), type]))
   const types = [...byName.values()]
   const ordered = types.filter(type => isNumeric(type) || isDateOrTimestamp(type) || type.kind === 'time')
-  const odd = types.find(type => type.kind === 'timetz' || (type.kind === 'time' && type.unit === 'ns'))
-  if (odd !== undefined) throw new NotDistributable(`it has a mean of ${sqlName(odd)}`)
+  const unmergeable = types.find(
+    type => type.kind === 'timetz' || (type.kind === 'time' && type.unit === 'ns'),
+  )
+  if (unmergeable !== undefined)
+    throw new NotDistributable(`a mean of ${sqlName(unmergeable)} has no formula`)
   const hasNumber = types.some(isNumeric)
 
   const byRow = (cell: (value: TypedColumn) => string | false, alias: string): string =>
     `unnest([${values.map(each => cell(each) || 'NULL').join(', ')}]) AS ${alias}`
-  const own = (prefix: string, type: DataType): string => prefix + types.indexOf(type)
+  const partialName = (prefix: string, type: DataType): string => prefix + types.indexOf(type)
   const byType = (
     some: readonly DataType[],
     prefix: string,
     cell: (value: TypedColumn) => string,
-  ): string[] => some.map(type => byRow(each => isSameType(each.type, type) && cell(each), own(prefix, type)))
+  ): string[] =>
+    some.map(type => byRow(each => isSameType(each.type, type) && cell(each), partialName(prefix, type)))
   const partials = [
     `unnest(range(1, ${values.length + 1})) AS place, count(*) AS total`,
     byRow(({ name }) => `count(${name})`, 'n'),
@@ -68,17 +72,19 @@ export function summaryOf(columns: readonly TypedColumn[]): Summary {
     some.length === 0 ? 'NULL' : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
   const merged = [
     'place, sum(total)::BIGINT AS total, sum(n) AS filled',
-    `${text(types, type => `min(${own('min', type)})`)} AS low`,
-    `${text(types, type => `max(${own('max', type)})`)} AS high`,
+    `${text(types, type => `min(${partialName('min', type)})`)} AS low`,
+    `${text(types, type => `max(${partialName('max', type)})`)} AS high`,
     `${distinctCountOf('ranks')} AS estimate`,
-    `${text(ordered, type => meanFor(type, prefix => own(prefix, type)))} AS mean`,
+    `${text(ordered, type => meanFor(type, prefix => partialName(prefix, type)))} AS mean`,
     ...(hasNumber ? [`${sampleDeviation('').merge('moments')} AS deviation`] : []),
-    ...ordered.map(type => `${sampleOf('n', own('points', type))} AS ${own('sample', type)}`),
+    ...ordered.map(type => `${sampleOf('n', partialName('points', type))} AS ${partialName('sample', type)}`),
   ]
-  const quartiles = ordered.map(type => `${quartilesOf(own('sample', type), 'filled')} AS ${own('q', type)}`)
+  const quartiles = ordered.map(
+    type => `${quartilesOf(partialName('sample', type), 'filled')} AS ${partialName('q', type)}`,
+  )
   const quartile = (at: number): string =>
     text(ordered, type => {
-      const it = `${own('q', type)}[${at}]`
+      const it = `${partialName('q', type)}[${at}]`
       return hasIntegerQuartiles(type) ? `TRY_CAST(${it} AS HUGEINT)` : it
     })
   const results = [
@@ -120,16 +126,16 @@ function summand({ name, type }: TypedColumn): string {
   return isNumeric(type) ? name : `epoch_us(${name}::${sqlName(typeOfMeanTime(type))})`
 }
 
-/** DuckDB rounds a mean time half down. @param own Returns the name of a partial column. */
-function meanFor(type: DataType, own: (prefix: string) => string): string {
-  const sum = `sum(${own('sum')})`
+/** DuckDB rounds a mean time half down. @param partialName Returns the name of a partial column. */
+function meanFor(type: DataType, partialName: (prefix: string) => string): string {
+  const sum = `sum(${partialName('sum')})`
   const count = 'sum(n)'
   if (isNumeric(type)) return meanOf(sum, count)
   const micros = `(${sum} // ${count} + (${sum} % ${count} * 2 > ${count})::INTEGER)::BIGINT`
   if (isSameType(type, TIME)) return `TIME '00:00' + to_microseconds(${micros})`
   const wanted = typeOfMeanTime(type)
-  const min = `min(${own('min')})`
-  const max = `max(${own('max')})`
+  const min = `min(${partialName('min')})`
+  const max = `max(${partialName('max')})`
   const make = wanted.kind === 'timestamp' ? 'make_timestamp' : 'make_timestamptz'
   const infinite = `CASE WHEN isfinite(${min}) THEN ${max} WHEN isfinite(${max}) OR ${min} = ${max} THEN ${min} END`
   return `CASE WHEN isinf(${min}) OR isinf(${max}) THEN (${infinite})::${sqlName(wanted)} ELSE ${make}(${micros}) END`

@@ -1,3 +1,12 @@
+/**
+ * Schema alignment: turns UNION BY NAME into a positional UNION, padding each side with typed NULLs.
+ *
+ * Before:
+ *   SELECT a, b FROM t UNION ALL BY NAME SELECT c, a FROM u
+ * After:
+ *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t)
+ *   UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
+ */
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
@@ -6,14 +15,6 @@ import { column, derivedTable, select } from '../../parser/nodes.ts'
 import type { Query, SetOperation } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 
-/**
- * Schema alignment: turns UNION BY NAME into a positional UNION, padding each side with typed NULLs.
- *
- *   SELECT a, b FROM t UNION ALL BY NAME SELECT c, a FROM u
- *
- *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t)
- *   UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
- */
 export const unionByPosition: OptimizerRule = {
   name: 'union-by-position',
   stage: 'inlined',
@@ -33,6 +34,7 @@ export const unionByPosition: OptimizerRule = {
   },
 }
 
+/** Whether the query continues the chain: the same kind of union, with no clause of its own. */
 function isLink(query: Query, isAll: boolean): query is SetOperation {
   if (query.type !== 'SET_OPERATION_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
     return false
@@ -40,9 +42,9 @@ function isLink(query: Query, isAll: boolean): query is SetOperation {
 }
 
 async function aligned(side: Query, columns: readonly TypedColumn[], binder: Binder): Promise<Query> {
-  const own = new Set((await binder.describe(side)).map(({ name }) => folded(name)))
+  const present = new Set((await binder.describe(side)).map(({ name }) => folded(name)))
   const items = columns.map(async ({ name, type }) => ({
-    ...(own.has(folded(name)) ? column(name) : await binder.expression(`NULL::${sqlName(type)}`)),
+    ...(present.has(folded(name)) ? column(name) : await binder.expression(`NULL::${sqlName(type)}`)),
     alias: name,
   }))
   return select(await Promise.all(items), derivedTable(side))

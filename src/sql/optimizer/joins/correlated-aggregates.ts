@@ -1,8 +1,9 @@
 /**
  * Decorrelation of a scalar aggregate subquery: aggregates once per correlation key, then looks the key up.
  *
+ * Before:
  *   SELECT … FROM events e WHERE amount > (SELECT 2 * avg(amount) FROM events o WHERE o.kind = e.kind AND o.ok)
- *
+ * After:
  *   SELECT … FROM events e WHERE amount > (SELECT 2 * any_value(a)
  *     FROM (SELECT o.kind AS k, avg(amount) AS a FROM events o WHERE o.ok GROUP BY 1) WHERE k = e.kind)
  *
@@ -65,10 +66,12 @@ export const correlatedAggregates: OptimizerRule = {
     const inner = queriesIn(Object.values(query)).filter(each => isScalarAggregate(each, context))
     const estimate = inner.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
     if (estimate === undefined) return undefined
-    // Range partitioning needs no shuffle, and semi-join reduction may leave few rows to aggregate.
-    const isWorthIt = (table: TableOccurrence): boolean =>
-      !(estimate.by === 'range' && estimate.partitioned.includes(table)) &&
-      (context.catalog.filtered.has(table.name) || !estimate.scanPlanner.hasReducer(table))
+    const isWorthIt = (table: TableOccurrence): boolean => {
+      // Ranges of the key are joined where they are stored, without a shuffle.
+      if (estimate.by === 'range' && estimate.partitioned.includes(table)) return false
+      // The keys of a small table may leave few rows to aggregate. Once that filter has run, the size is known.
+      return context.catalog.filtered.has(table.name) || !estimate.scanPlanner.hasReducer(table)
+    }
     for (const each of inner) {
       if (!readBy(each.from_table, estimate.large).some(isWorthIt)) continue
       const made = await ifDistributable(() => decorrelated(each, context))
@@ -80,13 +83,15 @@ export const correlatedAggregates: OptimizerRule = {
   },
 }
 
+/** Whether the query returns exactly one row of aggregates, and has no clause that the rewrite would drop. */
 function isScalarAggregate(query: Query, { functions }: SelectRuleContext): query is Select {
-  if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0) return false
-  const isPlain = query.group_sets.length === 0 && query.aggregate_handling === 'STANDARD_HANDLING'
-  return isPlain && query.having === null && windowsOf(query).length === 0 && functions.isGrouped(query)
+  if (query.type !== 'SELECT_NODE' || !functions.isGrouped(query)) return false
+  const hasGroupBy = query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING'
+  const mayDropRow = query.having !== null || query.modifiers.length > 0
+  return !hasGroupBy && !mayDropRow && query.cte_map.map.length === 0 && windowsOf(query).length === 0
 }
 
-/** @throws NotDistributable */
+/** Runs the groups. @returns the subquery that looks them up @throws NotDistributable */
 async function decorrelated(query: Select, context: SelectRuleContext): Promise<Select> {
   const { binder, catalog, analysis, functions } = context
   const keys: Expression[] = []
@@ -97,7 +102,7 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
       local.push(conjunct)
       continue
     }
-    const sides = await sidesOf(conjunct, query, analysis, context)
+    const sides = await correlatedSidesOf(conjunct, query, analysis, context)
     if (sides === undefined) local.push(conjunct)
     else {
       const name = catalog.freshName('k')
@@ -137,20 +142,23 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   }
 }
 
-/** Splits a correlated equality into its inner and outer sides. @throws NotDistributable */
-async function sidesOf(
+/** Splits a correlated equality into its inner and outer sides. Undefined for other comparisons. @throws NotDistributable */
+async function correlatedSidesOf(
   { type, left, right }: ExpressionOf<'COMPARISON'>,
   query: Select,
   analysis: QueryAnalysis,
   { binder }: SelectRuleContext,
 ): Promise<{ inner: Expression; outer: Expression } | undefined> {
   if (type !== 'COMPARE_EQUAL' && type !== 'COMPARE_NOT_DISTINCT_FROM') return undefined
-  const [a, b] = [left, right].map(side => termOf(side, analysis.scopeOf(query)))
-  if (a === undefined || b === undefined) return undefined
-  const [isLeft, isRight] = [a, b].map(term => tablesIn(query.from_table).includes(term.occurrence.table))
-  if (isLeft === isRight) return undefined
+  const [leftTerm, rightTerm] = [left, right].map(side => termOf(side, analysis.scopeOf(query)))
+  // A side that does not come from one table may be both inner and outer.
+  if (leftTerm === undefined || rightTerm === undefined) return undefined
+  const [isLeftInner, isRightInner] = [leftTerm, rightTerm].map(term =>
+    tablesIn(query.from_table).includes(term.occurrence.table),
+  )
+  if (isLeftInner === isRightInner) return undefined
   // '1' and '01' are two groups, and both equal 1.
-  if (!isSameType(keyType(await typeOf(a, binder)), keyType(await typeOf(b, binder))))
+  if (!isSameType(keyType(await typeOf(leftTerm, binder)), keyType(await typeOf(rightTerm, binder))))
     throw new NotDistributable('its keys have two types')
-  return isLeft ? { inner: left, outer: right } : { inner: right, outer: left }
+  return isLeftInner ? { inner: left, outer: right } : { inner: right, outer: left }
 }

@@ -1,14 +1,16 @@
 /**
  * Predicate pushdown with adaptive re-planning, for a large filtered table that would otherwise be broadcast.
  *
+ * Before:
  *   SELECT … FROM events JOIN users USING (user_id) JOIN pages p USING (page_id) WHERE p.topic = 'news'
- *
+ * After:
  *   SELECT … FROM events JOIN users USING (user_id) JOIN filtered p USING (page_id) WHERE p.topic = 'news'
  *
  * `filtered` is the result of `SELECT page_id, topic FROM pages WHERE topic = 'news'`. That scan would run anyway, and
  * its measured size then decides whether the join is split and by which key it is partitioned.
  *
- * A table whose keys filter the scan of another runs first too. Each task of that scan would otherwise filter it again.
+ * A reducer, which is a small table whose keys filter the scan of another, runs first too. Each task of that scan would
+ * otherwise filter it again.
  */
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { largest } from '../../planner/planner-context.ts'
@@ -26,10 +28,11 @@ export const filterFirst: OptimizerRule = {
     const estimate = await estimatePartitioning(analysis, context)
     if (estimate === undefined) return undefined
     const { scanPlanner, broadcast, parts } = estimate
+    // Without a join key, a table is broadcast whatever its size. `isWorthPrescan` also excludes the rule's own results.
     const tables = [...new Set([...broadcast, ...filteredReducers(estimate, context)])].filter(
       each => analysis.graph.isKeyed(each) && scanPlanner.isWorthPrescan(each, parts),
     )
-    // A reducer is smaller than the table that it filters, so there is no cycle. The rule then repeats for the others.
+    // A table waits for its reducers, and the rule then repeats. They are smaller than it, so there is no cycle.
     const first = tables.filter(each => !scanPlanner.reducingTablesOf(each).some(by => tables.includes(by)))
     const scans = await Promise.all(first.map(each => scanPlanner.scan(each, { keepsOrder: true })))
     // A table that is small already will be broadcast, and a single bucket takes the fewest requests.
@@ -52,8 +55,8 @@ export const filterFirst: OptimizerRule = {
 }
 
 /**
- * The filtered tables whose keys may reduce a larger one that would be shuffled or broadcast. The main table and those
- * in ranges are read where they are stored.
+ * The filtered tables whose keys may reduce a larger one that would be shuffled or broadcast. Tables that are joined by
+ * ranges are read where they are stored, and so is the largest one that can be divided among tasks.
  */
 function filteredReducers(
   { by, partitioned, parts }: PartitioningEstimate,
@@ -61,6 +64,7 @@ function filteredReducers(
 ): TableOccurrence[] {
   const inPlace = by === 'range' ? partitioned : [largest(analysis.rows.linear, sizeOf)]
   const moved = analysis.occurrences.filter(each => !inPlace.includes(each))
+  // If all tasks together read less than `wholeBytes` of the target, another step would not pay.
   const mayReduce = (reducer: TableOccurrence, target: TableOccurrence): boolean =>
     moved.includes(target) && sizeOf(target) > sizeOf(reducer) && sizeOf(target) * parts >= tuning.wholeBytes
   return moved.filter(

@@ -1,8 +1,9 @@
 /**
  * A null-aware semi or anti join (mark join), for IN and NOT IN over a large subquery where NULL and false differ.
  *
+ * Before:
  *   SELECT … FROM users WHERE id NOT IN (SELECT user_id FROM events)
- *
+ * After:
  *   SELECT … FROM users WHERE NOT CASE
  *     WHEN EXISTS (FROM s WHERE y = id) THEN true
  *     WHEN (SELECT max(CASE WHEN y IS NULL THEN 2 ELSE 1 END) FROM s) + (id IS NULL)::INTEGER > 1 THEN NULL
@@ -41,6 +42,7 @@ export const inAsExists: OptimizerRule = {
       holder.type === 'SELECT_NODE'
         ? subqueriesIn([holder.where_clause, holder.select_list])
             .filter(each => each.subquery_type === 'ANY' && each.comparison_type === 'COMPARE_EQUAL')
+            // As a conjunct of WHERE, NULL counts as false, and the planner takes the IN as a join key by itself.
             .filter(each => !conjuncts(holder.where_clause).includes(each))
             .map(test => ({ holder, test }))
         : [],
@@ -49,6 +51,7 @@ export const inAsExists: OptimizerRule = {
     let hasChanged = false
     for (const { holder, test } of tests) {
       const [result] = readBy(test.subquery, estimate?.broadcast ?? [])
+      // Only a subquery that has run, and whose large result would be broadcast, gains from a key.
       if (result === undefined || !context.catalog.results.has(result.name)) continue
       const made = await ifDistributable(() => asExists(test, context.analysis.scopeOf(holder), context))
       if (made === undefined) continue
@@ -66,17 +69,22 @@ async function asExists(
 ): Promise<Expression | undefined> {
   const [column, other] = await binder.describe(subquery.node)
   const [operand] = fieldsOf(child!)
-  if (other !== undefined || operand !== child || functions.aggregatesIn(operand).length > 0) return undefined
+  const comparesRows = other !== undefined || operand !== child
+  if (comparesRows) return undefined
+  // An aggregate has no value before the join, so no table can be partitioned by it.
+  if (functions.aggregatesIn(operand).length > 0) return undefined
   const term = termOf(operand, scope)
+  // EXISTS has a join key only if the operand comes from one table, and the type of the comparison is certain.
   const type = term && (await comparedType(await typeOf(term, binder), column!.type, binder))
-  if (type === undefined || isNested(type)) return undefined
-  const y = catalog.freshName('y')
-  const from = `FROM result ${catalog.freshName('s')}(${y})`
+  if (type === undefined) return undefined
+  if (isNested(type)) return undefined
+  const value = catalog.freshName('y')
+  const from = `FROM result ${catalog.freshName('s')}(${value})`
   return await expressionOf(
     binder,
-    `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${y} = x) THEN true
-      WHEN (SELECT max(CASE WHEN ${y} IS NULL THEN 2 ELSE 1 END) ${from}) + (x IS NULL)::INTEGER > 1 THEN NULL
+    `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${value} = operand) THEN true
+      WHEN (SELECT max(CASE WHEN ${value} IS NULL THEN 2 ELSE 1 END) ${from}) + (operand IS NULL)::INTEGER > 1 THEN NULL
       ELSE false END`,
-    { result: subquery.node, x: operand },
+    { result: subquery.node, operand },
   )
 }

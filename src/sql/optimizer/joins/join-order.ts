@@ -9,8 +9,15 @@ import { conjunction } from '../trees.ts'
 import { readBy } from './partitioning-estimate.ts'
 
 /**
- * Reorders the leading inner joins so that these tables are joined first. Their ON conditions move to WHERE. Mutates
- * the tree. @returns the join of the tables @throws NotDistributable
+ * Reorders the leading inner joins so that these tables, here a and c, are joined first. Mutates the tree.
+ *
+ * Before:
+ *   FROM a JOIN b ON a.x = b.x JOIN c ON a.y = c.y
+ * After:
+ *   FROM a CROSS JOIN c CROSS JOIN b WHERE a.y = c.y AND a.x = b.x
+ *
+ * @returns the join of the tables
+ * @throws NotDistributable
  */
 export async function joinedFirst(
   query: Select,
@@ -22,7 +29,8 @@ export async function joinedFirst(
   const joins = movableJoinsOf(top)
   const units = unitsOf(top)
   const first = units.filter(unit => readBy(unit, tables).length > 0)
-  if (first.length < 2) throw new NotDistributable('its joins keep their order')
+  if (first.length < 2)
+    throw new NotDistributable('the tables do not meet in inner joins that can be reordered')
   // A correlated reference in ON could resolve to a different column in WHERE.
   await planning.binder.describe(select([constant(1)], query.from_table))
   await expandStars(query, planning)
@@ -53,9 +61,20 @@ export function joinsAfterComma(comma: Join): Join[] {
   return first.type === 'TABLE_FUNCTION' || first.type === 'SUBQUERY' ? joins : []
 }
 
-/** Makes such a comma bind as CROSS JOIN does. Mutates the tree. @returns the cross join @throws NotDistributable */
+/**
+ * Makes a comma that `joinsAfterComma` accepts bind as CROSS JOIN does. Mutates the tree.
+ *
+ * Before:
+ *   FROM a, unnest(a.tags) u(tag) JOIN b ON b.tag = u.tag
+ * After:
+ *   FROM a CROSS JOIN unnest(a.tags) u(tag) JOIN b ON b.tag = u.tag
+ *
+ * @returns the cross join
+ * @throws NotDistributable
+ */
 export async function commaFirst(query: Select, comma: Join, planning: PlannerContext): Promise<From> {
   const { from_table: from } = query
+  // A correlated name in ON could come to mean a column from the left of the comma, so FROM must bind alone.
   await planning.binder.describe(select([constant(1)], from))
   await FromColumns.of(from, planning)
   if (joinsOf(comma.left).some(join => join.using_columns.length > 0))
@@ -67,6 +86,7 @@ export async function commaFirst(query: Select, comma: Join, planning: PlannerCo
   return crossed
 }
 
+/** Other joins depend on their order, or merge columns by name. */
 function isMovable(join: Join): boolean {
   return join.join_type === 'INNER' && join.ref_type === 'REGULAR' && join.using_columns.length === 0
 }
@@ -76,6 +96,7 @@ function movableJoinsOf(from: From): Join[] {
   return [from, ...movableJoinsOf(from.left), ...movableJoinsOf(from.right)]
 }
 
+/** The subtrees that the movable joins connect, and that move as a whole. */
 function unitsOf(from: From): From[] {
   return from.type === 'JOIN' && isMovable(from) ? [...unitsOf(from.left), ...unitsOf(from.right)] : [from]
 }

@@ -8,7 +8,9 @@ import { tablesIn } from '../../parser/tree.ts'
 
 /** How a SELECT would be partitioned without further optimization. */
 export interface PartitioningEstimate extends Pick<Partitioning, 'by' | 'partitioned' | 'broadcast'> {
+  /** The tables that no task should read whole. Those that are not `partitioned` are in `broadcast`. */
   large: TableOccurrence[]
+  /** The number of tasks. */
   parts: number
   scanPlanner: ScanPlanner
 }
@@ -19,9 +21,13 @@ export async function estimatePartitioning(
   planning: PlannerContext,
 ): Promise<PartitioningEstimate | undefined> {
   const { occurrences, rows } = analysis
-  if (occurrences.length < 2 || analysis.hasOuterAggregate) return undefined
+  if (occurrences.length < 2) return undefined
+  // A subquery that aggregates the outer rows makes the whole query run in one task.
+  if (analysis.hasOuterAggregate) return undefined
   const [first, second] = largeTablesOf(occurrences, planning)
-  if (first === undefined || (second === undefined && rows.linear.includes(first))) return undefined
+  if (first === undefined) return undefined
+  // The only large table can stay where it is stored, and the small ones are broadcast to it.
+  if (second === undefined && rows.linear.includes(first)) return undefined
   const scanPlanner = new ScanPlanner(analysis, planning)
   await scanPlanner.pruneFiles()
   const layouts = new Layouts(analysis, scanPlanner, planning)

@@ -1,8 +1,9 @@
 /**
  * Join reordering and staging: splits a multi-way join on different keys into a sequence of shuffle joins.
  *
+ * Before:
  *   SELECT country, topic FROM events JOIN users USING (user_id) JOIN pages USING (page_id)
- *
+ * After:
  *   SELECT country, topic
  *   FROM (SELECT country, page_id FROM events JOIN users USING (user_id) OFFSET 0) JOIN pages USING (page_id)
  *
@@ -17,7 +18,7 @@ import { replaceNode, copied, type From, type Select } from '../../parser/tree.t
 import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import { joinsOf } from '../from-columns.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
-import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
+import { dropStarOfExists, selectsIn, stageSubtree } from '../staging.ts'
 import { fenced } from '../trees.ts'
 import { commaFirst, joinedFirst, joinsAfterComma } from './join-order.ts'
 import { estimatePartitioning, readBy, type PartitioningEstimate } from './partitioning-estimate.ts'
@@ -34,6 +35,7 @@ interface Candidate {
 
 interface Trial {
   query: Select
+  /** The subtree broadcasts no large table. */
   isAllPartitioned: boolean
   /** The subtree joins large tables on low-cardinality keys. The rest of the query may have a better key. */
   mayMultiply: boolean
@@ -48,8 +50,11 @@ export const splitJoins: OptimizerRule = {
   async apply(query, context) {
     const { graph } = context.analysis
     const estimate = await estimatePartitioning(context.analysis, context)
+    // One key suffices unless a large table would be broadcast.
     if (estimate === undefined || estimate.broadcast.length === 0) return undefined
+    // Such a key belongs to no table, like a column of `unnest`.
     const hasUnknownKey = estimate.large.some(each => graph.neighboursOf(each).includes(undefined))
+    // A table without any key is broadcast in every order of the joins.
     if (!hasUnknownKey && !estimate.broadcast.some(each => graph.isKeyed(each))) return undefined
     const trials: Trial[] = []
     for (const candidate of candidatesOf(query, estimate, context)) {
@@ -93,13 +98,15 @@ function candidatesOf(
     })
     return [...reordered, ...written, ...lateral]
   })
+  // A subtree with no large table changes no partitioning, and one with all of them is the same join.
   return candidates
     .filter(each => each.large > 0 && each.large < large.length)
     .sort((a, b) => b.large - a.large)
 }
 
 /**
- * Co-partitioned tables with their small neighbours: first without the neighbours of broadcast tables, then with all.
+ * Sets of tables that could be joined first: those that share the chosen key, and each broadcast table with a large
+ * neighbour. Each set takes along the small tables that are joined to it.
  */
 function groupsOf(
   { from_table: from }: Select,
@@ -107,28 +114,28 @@ function groupsOf(
   analysis: QueryAnalysis,
 ): TableOccurrence[][] {
   const { graph } = analysis
-  const own = readBy(from, analysis.occurrences)
-  const small = own.filter(each => !large.includes(each))
-  // Such a neighbour may join the group on a low-cardinality key and multiply its rows.
-  const inner = small.filter(each => !broadcast.some(other => graph.neighboursOf(each).includes(other)))
-  const around = (
+  const tables = readBy(from, analysis.occurrences)
+  const small = tables.filter(each => !large.includes(each))
+  // A neighbour of a broadcast table may join the set on a low-cardinality key, and multiply its rows.
+  const safe = small.filter(each => !broadcast.some(other => graph.neighboursOf(each).includes(other)))
+  const withNeighbours = (
     seeds: readonly TableOccurrence[],
     allowed: readonly TableOccurrence[],
   ): TableOccurrence[] => {
     const reached = graph.reachedFrom(seeds, table => table !== undefined && allowed.includes(table))
-    return own.filter(each => reached.has(each))
+    return tables.filter(each => reached.has(each))
   }
-  const joinGroup = own.filter(each => partitioned.includes(each))
-  const partners = own
+  const joinGroup = tables.filter(each => partitioned.includes(each))
+  const partners = tables
     .filter(each => broadcast.includes(each))
     .flatMap(each => {
-      const others = own.filter(table => large.includes(table) && graph.neighboursOf(each).includes(table))
-      return others.map(other => around([each, other], inner))
+      const others = tables.filter(table => large.includes(table) && graph.neighboursOf(each).includes(table))
+      return others.map(other => withNeighbours([each, other], safe))
     })
-  return [around(joinGroup, inner), around(joinGroup, small), ...partners]
+  return [withNeighbours(joinGroup, safe), withNeighbours(joinGroup, small), ...partners]
 }
 
-/** @throws NotDistributable */
+/** Mutates the tree, so that the candidate runs first. @throws NotDistributable */
 async function tryCandidate(
   query: Select,
   { index, find }: Candidate,
@@ -141,9 +148,12 @@ async function tryCandidate(
   const keyed = readBy(part, context.analysis.occurrences).filter(each =>
     context.analysis.graph.isKeyed(each),
   )
-  const inner = await stage(holder, part, context, { moves: each => readBy(each, broadcast).length === 0 })
+  const inner = await stageSubtree(holder, part, context, {
+    moves: each => readBy(each, broadcast).length === 0,
+  })
   // A derived table brings the tables of its subqueries along.
   if (readBy(inner, large).length === large.length) throw new NotDistributable('it would be the same join')
+  // These throw if the subtree is correlated, or if the rest has lost a column.
   await context.binder.describe(inner)
   await context.binder.describe(query)
   const analysis = new QueryAnalysis(inner, context)
@@ -165,6 +175,7 @@ async function tryCandidate(
 
 function hasLowCardinality(term: Term): boolean {
   const { relation } = term.occurrence
+  // Only the footers of Parquet files give the size of a column.
   if (!isOrigin(term) || relation.kind !== 'stored' || relation.columnFractions === undefined) return false
   const rows = relation.splits.reduce((sum, split) => sum + (split.rows ?? 0), 0)
   return bytesOf(relation, [term.column]) < LOW_CARDINALITY_BYTES * rows
@@ -178,12 +189,18 @@ async function withOpaqueTableFirst(
 ): Promise<Select | undefined> {
   for (const holder of selectsIn(query)) {
     for (const leaf of leavesOf(holder.from_table)) {
+      if (leaf.type !== 'SUBQUERY') continue
       const count = readBy(leaf, large).length
-      if (leaf.type !== 'SUBQUERY' || count === 0 || count === large.length) continue
+      const separatesLargeTables = count > 0 && count < large.length
+      if (!separatesLargeTables) continue
       const { node } = leaf.subquery
-      if (node.type !== 'SELECT_NODE' || !functions.isLinear(node) || !analysis.isOpaque(node)) continue
+      // A derived table that does more than filter and project runs first without this rule, if it can.
+      if (node.type !== 'SELECT_NODE' || !functions.isLinear(node)) continue
+      if (!analysis.isOpaque(node)) continue
       const { from_table: source } = node
+      // It may be the rule's own output.
       if (source.type === 'BASE_TABLE' && catalog.results.has(source.table_name)) continue
+      // This throws if it is lateral, and so cannot run alone.
       await binder.describe(node)
       replaceNode(leaf, fenced(node, leaf.alias || catalog.freshName('j'), leaf.column_name_alias))
       return query

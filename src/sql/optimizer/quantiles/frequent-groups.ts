@@ -1,8 +1,9 @@
 /**
  * Skew handling for grouped quantiles: separates the heavy hitters from the many small groups.
  *
+ * Before:
  *   SELECT k, median(x) FROM t GROUP BY k
- *
+ * After:
  *   SELECT k, median(x) FROM t WHERE hash(k) IN (…) GROUP BY k
  *   UNION ALL SELECT k, median(x) FROM t WHERE hash(k) NOT IN (…) GROUP BY k
  *
@@ -23,19 +24,30 @@ export const frequentGroups: OptimizerRule = {
   stage: 'select',
   async apply(given, context) {
     const { binder } = context
-    const isSplit = ownExpressions(given.where_clause).some(each => calledName(each) === 'hash')
-    if (isSplit || windowsOf(given).length > 0 || !isDecomposableExceptQuantiles(given, context))
-      return undefined
+    const mayBeOwnOutput = ownExpressions(given.where_clause).some(each => calledName(each) === 'hash')
+    if (mayBeOwnOutput) return undefined
+    // A window would see the groups of only one branch.
+    if (windowsOf(given).length > 0) return undefined
+    if (!isDecomposableExceptQuantiles(given, context)) return undefined
     const { query } = await resolveSelect(given, context)
     const { group_expressions: keys, modifiers } = query
-    if (keys.length === 0 || !modifiers.every(isOverResults)) return undefined
+    if (keys.length === 0) return undefined
+    // They move to the UNION ALL, which has only the output columns.
+    if (!modifiers.every(usesOnlyOutputColumns)) return undefined
     const sample = await skewOfGroups(keys, context)
-    if (sample === undefined || hasFewGroups(sample)) return undefined
+    // Without a frequent group, a shuffle by hash is even.
+    if (sample === undefined) return undefined
+    // `exact-quantiles` takes that many groups without a split.
+    if (hasFewGroups(sample)) return undefined
     const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
     // The condition may be evaluated on rows that the query drops, where a key expression could fail.
-    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k: forTry(k, binder) })))
+    const tried = await Promise.all(
+      keys.map(key => expressionOf(binder, 'TRY(group_key)', { group_key: forTry(key, binder) })),
+    )
     const side = async (operator: string): Promise<Select> => {
-      const test = await expressionOf(binder, `hash(k) ${operator} (${hashes.join(', ')})`, { k: tried })
+      const test = await expressionOf(binder, `hash(group_keys) ${operator} (${hashes.join(', ')})`, {
+        group_keys: tried,
+      })
       const where = conjunction([...conjuncts(query.where_clause), test])
       return copied({ ...query, where_clause: where, modifiers: [] })
     }
@@ -51,7 +63,7 @@ function frequentOf({ sampled }: Sample): string[] {
     .map(([hash]) => hash)
 }
 
-function isOverResults(modifier: Modifier): boolean {
+function usesOnlyOutputColumns(modifier: Modifier): boolean {
   if (modifier.type === 'DISTINCT_MODIFIER')
     return modifier.distinct_on_targets.every(each => positionOf(each) !== undefined)
   if (modifier.type !== 'ORDER_MODIFIER' || isOrderByAll(modifier.orders)) return true

@@ -1,3 +1,8 @@
+/**
+ * A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values.
+ * Of 10 values, `quantile_disc(x, 0.25)` is the one at rank 2. `quantile_cont(x, 0.25)` lies at 9 × 0.25 = 2.25, a quarter
+ * of the way from rank 2 to rank 3.
+ */
 import {
   DOUBLE,
   FLOAT,
@@ -18,8 +23,6 @@ import type { Expression, From, FunctionCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expressionOf } from '../trees.ts'
 import { isMethodCall } from '../../parser/method-calls.ts'
-
-/** A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values. */
 
 export interface Quantile {
   /** The argument. NULL for rows that the FILTER drops. */
@@ -64,27 +67,24 @@ export async function quantileOf(call: FunctionCall, from: From, binder: Binder)
   const orders = call.order_bys.orders
   const isWithinGroup = kind !== 'median' && given.length === 1 && orders.length === 1
   const [argument, fraction, more] = isWithinGroup ? [orders[0]!.expression, ...given] : given
-  const isOdd =
-    call.distinct ||
-    call.export_state ||
-    isMethodCall(call) ||
-    (isWithinGroup ? orders[0]!.type.startsWith('DESC') : orders.length > 0)
-  if (
-    isOdd ||
-    argument === undefined ||
-    more !== undefined ||
-    (kind === 'median') !== (fraction === undefined)
-  )
-    throw new NotDistributable(`of the way it calls ${name}()`)
+  if (call.distinct) throw new NotDistributable(`the ranks of ${name}() would count duplicates`)
+  if (call.export_state) throw new NotDistributable(`it exports the state of ${name}()`)
+  if (isMethodCall(call)) throw new NotDistributable(`the argument of ${name}() stands before its name`)
+  const mayBeReversed = isWithinGroup ? orders[0]!.type.startsWith('DESC') : orders.length > 0
+  if (mayBeReversed) throw new NotDistributable(`the ranks of ${name}() may count from the other end`)
+  const takesFraction = kind !== 'median'
+  if (argument === undefined || more !== undefined || takesFraction !== (fraction !== undefined))
+    throw new NotDistributable(`${name}() has other arguments than its formula`)
   const [result] = await binder.describe(select([call], from))
   const [values] = await binder.describe(select([argument], from))
   checkExchangeable([result!])
-  if (!hasFormula(values!.type)) throw new NotDistributable(`it has ${name}() of ${sqlName(values!.type)}`)
+  if (!hasFormula(values!.type))
+    throw new NotDistributable(`${name}() of ${sqlName(values!.type)} has no formula`)
   const fractions = fraction ? await fractionsOf(fraction, binder) : [{ number: 0.5, text: '0.5::DOUBLE' }]
   const points = fractions.map(({ text }) => pointOf(kind, text, values!.type))
   return {
     value: filter
-      ? await expressionOf(binder, 'CASE WHEN c THEN x END', { c: filter, x: argument })
+      ? await expressionOf(binder, 'CASE WHEN kept THEN argument END', { kept: filter, argument })
       : argument,
     type: result!.type,
     fractions: fractions.map(({ number }) => number),
@@ -111,13 +111,14 @@ async function fractionsOf(expression: Expression, binder: Binder): Promise<Frac
   )
   const item = type.kind === 'list' ? type.item : type
   const decimal = item.kind === 'decimal' ? item : undefined
-  // A negative fraction counts from the other end.
-  if (
-    rows.length === 0 ||
-    (decimal?.precision ?? 0) > NARROW_DIGITS ||
-    rows.some(([, number]) => number === null || number < 0)
-  )
-    throw new NotDistributable('the fraction of its quantile is odd')
+  if (rows.length === 0) throw new NotDistributable('its quantile has no fraction')
+  if ((decimal?.precision ?? 0) > NARROW_DIGITS)
+    throw new NotDistributable('the product of a count and the long fraction of its quantile may overflow')
+  for (const [, number] of rows) {
+    if (number === null) throw new NotDistributable('the fraction of its quantile is not a number')
+    if (number < 0)
+      throw new NotDistributable('the negative fraction of its quantile counts from the other end')
+  }
   return rows.map(([shown, number]) => ({
     number: number!,
     text:
@@ -146,10 +147,10 @@ function pointOf(kind: Kind, fraction: string, type: DataType): Pick<Quantile, '
   }
 }
 
-/** Linear interpolation at the fraction `d` between two values. @throws NotDistributable */
-function interpolation(type: DataType, d: string): (low: string, high: string) => string {
+/** Linear interpolation at a fraction of the way between two values. @throws NotDistributable */
+function interpolation(type: DataType, fraction: string): (low: string, high: string) => string {
   const weighted = (low: string, high: string): string =>
-    `((${low})::DOUBLE * (1 - ${d}) + (${high})::DOUBLE * ${d})`
+    `((${low})::DOUBLE * (1 - ${fraction}) + (${high})::DOUBLE * ${fraction})`
   // For doubles, DuckDB's last digit can differ, as it does for sums.
   if (type.kind === 'integer' || isSameType(type, DOUBLE) || isSameType(type, FLOAT)) return weighted
   if (type.kind === 'date' || type.kind === 'timestamptz' || isSameType(type, TIMESTAMP)) {
@@ -158,20 +159,20 @@ function interpolation(type: DataType, d: string): (low: string, high: string) =
     const micros = (value: string): string =>
       `coalesce(epoch_us(${value}), if(${value} > DATE '1970-01-01', 1, -1) * 9223372036854775807)`
     return (low, high) => {
-      const finite = `epoch_us(${low}) + round((epoch_us(${high})::HUGEINT - epoch_us(${low}))::DOUBLE * ${d})::HUGEINT`
+      const finite = `epoch_us(${low}) + round((epoch_us(${high})::HUGEINT - epoch_us(${low}))::DOUBLE * ${fraction})::HUGEINT`
       const found = `coalesce(${finite}, round(${weighted(micros(low), micros(high))})::HUGEINT)`
       return `if(${low} = ${high} AND isinf(${low}), ${low}, ${make}(${found}::BIGINT))`
     }
   }
   if (type.kind !== 'decimal')
-    throw new NotDistributable(`it interpolates values of the type ${sqlName(type)}`)
+    throw new NotDistributable(`no formula interpolates values of the type ${sqlName(type)}`)
   const { precision, scale } = type
   const units = (value: string): string => `replace(${value}::VARCHAR, '.', '')::HUGEINT`
   const unit = scale === 0 ? '1' : `'0.${'1'.padStart(scale, '0')}'::DECIMAL(${scale},${scale})`
   return (low, high) => {
     const found =
       precision > NARROW_DIGITS
-        ? `${units(low)} + trunc((${units(high)} - ${units(low)})::DOUBLE * ${d})::HUGEINT`
+        ? `${units(low)} + trunc((${units(high)} - ${units(low)})::DOUBLE * ${fraction})::HUGEINT`
         : `trunc(${weighted(units(low), units(high))})::HUGEINT`
     return `((${found})::DECIMAL(38,0) * ${unit})::${sqlName(type)}`
   }

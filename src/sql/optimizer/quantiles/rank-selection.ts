@@ -1,3 +1,11 @@
+/**
+ * Sampling-based selection, in the style of Floyd–Rivest. A sample gives narrow ranges around each rank. One pass
+ * counts the rows per range, and a second counts the values in the ranges that contain a rank. The sample affects only
+ * the cost.
+ *
+ * Say the median has rank 500,000, the bounds are 40 and 45, and the three ranges count 499,000, 2,500 and 498,501 rows. Only
+ * the values from 40 to below 45 are then shuffled, and the median has rank 1,000 among them.
+ */
 import { BIGINT, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal, renamed } from '../../duckdb/sql-text.ts'
@@ -7,12 +15,6 @@ import type { Exchange } from '../../planner/steps/relation.ts'
 import { allOf, reading, ROWS, type Step } from '../../planner/steps/step.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { Quantile } from './quantile-formulas.ts'
-
-/**
- * Sampling-based selection, in the style of Floyd–Rivest. A sample gives narrow ranges around each rank. One pass
- * counts the rows per range, and a second counts the values in the ranges that contain a rank. The sample affects only
- * the cost.
- */
 
 /** The range around a rank then has about one row in 400. */
 const SAMPLED_ROWS = 8_000
@@ -65,7 +67,7 @@ export async function selectQuantiles(
   )
   // In a dry run the sample has no values, and the row count is only an estimate.
   if (wanted.rows > WANTED_RANGES_MAX && sampled.some(({ shown }) => shown !== null))
-    throw new NotDistributable('it has quantiles of many groups')
+    throw new NotDistributable('it has too many groups to broadcast the ranges of their quantiles')
 
   const ofValues = await run({
     ...source,

@@ -19,8 +19,9 @@ import { outputPosition } from '../../planner/result-modifiers.ts'
 /**
  * Moves per-row random calls below aggregation, windows and `unnest`, into a derived table.
  *
+ * Before:
  *   SELECT k, avg(n * random()) FROM t WHERE random() < 0.1 GROUP BY k
- *
+ * After:
  *   SELECT k, avg(n * r) FROM (SELECT k, n, random() AS r FROM t WHERE random() < 0.1) GROUP BY k
  *
  * @returns the same query if its random calls apply only to output rows @throws NotDistributable
@@ -36,17 +37,20 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
   const rows = from.type === 'SUBQUERY' ? from.subquery.node : undefined
   if (rows?.type !== 'SELECT_NODE') throw new NotDistributable('its rows are not a SELECT')
   if (callsRandom(outer.where_clause))
-    throw new NotDistributable('a random condition names a column of its result')
+    throw new NotDistributable(
+      'a random condition uses an alias of the select list, and cannot move below it',
+    )
   const early = overRows(outer, planning)
-  const hasRandomKey = callsRandom(keysOf(outer, planning))
+  const hasRandomKey = callsRandom(groupingKeysOf(outer, planning))
   if (ownExpressions(early).some(each => each.class === 'LAMBDA' && callsRandom(each)))
-    throw new NotDistributable('a lambda draws for each element')
+    throw new NotDistributable('a lambda draws for each element, and a row gets only one value')
   for (const call of new Set(ownExpressions(early).filter(isRandomCall))) {
     const name = planning.catalog.freshName('__r')
     rows.select_list.push(named(call, name))
     replaceNode(call, named(qualified(from.alias, name), call.alias))
   }
-  if (callsRandom(early)) throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY')
+  if (callsRandom(early))
+    throw new NotDistributable('a subquery in a key, an aggregate or a window draws for rows of its own')
   // DuckDB binds an expression that matches a grouping key to that key.
   if (hasRandomKey && callsRandom(resultsOf(outer))) throw new NotDistributable('it may repeat a random key')
   return outer
@@ -56,12 +60,12 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
 function overRows(query: Select, planning: PlannerContext): Expression[] {
   const { functions } = planning
   return functions.isGrouped(query)
-    ? [...keysOf(query, planning), ...functions.aggregatesIn(resultsOf(query))]
+    ? [...groupingKeysOf(query, planning), ...functions.aggregatesIn(resultsOf(query))]
     : windowsOf(query)
 }
 
 /** The grouping keys, and the select items that they refer to. */
-function keysOf(query: Select, { functions }: PlannerContext): Expression[] {
+function groupingKeysOf(query: Select, { functions }: PlannerContext): Expression[] {
   const { select_list: items, group_expressions: keys } = query
   if (query.aggregate_handling !== 'STANDARD_HANDLING')
     return items.filter(item => !isConstant(item) && functions.aggregatesIn(item).length === 0)
@@ -84,7 +88,7 @@ export async function withPositions(query: Select, { binder }: PlannerContext): 
     if (at >= 0) replaceNode(term, constant(at + 1))
   }
   if (expressionsIn(query.modifiers).some(each => each.class === 'POSITIONAL_REFERENCE'))
-    throw new NotDistributable('it is ordered by a number with #')
+    throw new NotDistributable('it is ordered by a column such as #1, whose position would change')
   // Explicit aliases preserve the column names when the items are rewritten.
   return {
     ...query,

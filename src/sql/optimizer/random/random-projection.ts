@@ -35,8 +35,9 @@ import { isMethodCall } from '../../parser/method-calls.ts'
 /**
  * Plans a SELECT with random calls over its output rows. The rest is planned as usual, and each task numbers its rows.
  *
+ * Before:
  *   SELECT k, sum(n) * random() FROM t GROUP BY k
- *
+ * After:
  *   SELECT v0, v1 * r0 FROM (
  *     SELECT *, fraction(hash(seed, task, row_number() OVER ())) AS r0 FROM (SELECT k AS v0, sum(n) AS v1 …))
  *
@@ -45,12 +46,14 @@ import { isMethodCall } from '../../parser/method-calls.ts'
 export async function planRandomProjection(query: Select, context: RuleContext): Promise<Step> {
   const { binder, catalog, functions } = context
   const { inner, outer, calls } = split(copied(query), await binder.describe(query), context)
-  if (callsRandom(inner)) throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY')
+  if (callsRandom(inner))
+    throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY, whose rows get no numbers')
   const isLinear = queriesIn(inner).every(each => functions.isLinear(each))
   const keepsOrder =
     inner.modifiers.some(({ type }) => type === 'ORDER_MODIFIER') ||
     !(functions.isGrouped(inner) || inner.from_table.type === 'JOIN')
   const source = await unsliced(await context.plan(inner), context)
+  // A scan gives its rows in the same order in every attempt. Other rows must be sorted before they are numbered.
   const isScan = isLinear && source.inputs.length <= 1 && source.inputs.every(input => 'splits' in input)
   const values = source.columns.map(({ type }, at) => ({ name: `__v${at}`, type }))
   const randomColumns = calls.map((call, at) => ({
@@ -99,6 +102,7 @@ function split(
     named(staysInside(item) ? column(`__v${at}`) : lifted(item), columns[at]!.name),
   )
   const terms = termsOf(query)
+  // ORDER BY and LIMIT run before the draws, unless random values decide which rows remain or how they sort.
   const endsInside =
     random.length === 0 &&
     query.modifiers.every(({ type }) => type !== 'DISTINCT_MODIFIER') &&
@@ -144,7 +148,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
   return true
 }
 
-/** Materializes a step that could be sliced under memory pressure, because each slice would number its rows from 1. */
+/** Runs a step first if a task that lacks memory could run it in slices, because each slice would number its rows from 1. */
 async function unsliced(step: Step, planning: PlannerContext): Promise<Step> {
   const [only, other] = step.inputs
   if (step.parts === 1 || (other === undefined && only?.hash === undefined)) return step

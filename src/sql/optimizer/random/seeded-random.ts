@@ -1,3 +1,13 @@
+/**
+ * Counter-based random numbers: computes `random()`, `uuid()` and samples in separate steps, from a seed and the row
+ * number. Volatile functions would otherwise differ between task retries, and between tasks that read the same rows.
+ *
+ * Before:
+ *   SELECT * FROM t JOIN (SELECT k FROM u WHERE random() < 0.1) USING (k)
+ * After:
+ *   sampled: SELECT k FROM (SELECT k, row_number() OVER () AS n FROM u) WHERE fraction(hash(seed, task, n)) < 0.1
+ *   then:    SELECT * FROM t JOIN sampled USING (k)
+ */
 import { inTurn } from '../../planner/subqueries/branches.ts'
 import { InnerQueries, resultOf, unfenced } from '../../planner/subqueries/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
@@ -13,24 +23,15 @@ import { randomInputOf, groupedInPlace } from './grouped-in-place.ts'
 import { replaceSamples } from './samples.ts'
 import { callsRandom } from './seeded-values.ts'
 
-/**
- * Counter-based random numbers: computes `random()`, `uuid()` and samples in separate steps, from a seed and the row
- * number. Volatile functions would otherwise differ between task retries, and between tasks that read the same rows.
- *
- *   SELECT * FROM t JOIN (SELECT k FROM u WHERE random() < 0.1) USING (k)
- *
- *   sampled: SELECT k FROM (SELECT k, row_number() OVER () AS n FROM u) WHERE fraction(hash(seed, task, n)) < 0.1
- *   SELECT * FROM t JOIN sampled USING (k)
- */
 export const seededRandom: OptimizerRule = {
   name: 'seeded-random',
   stage: 'written',
   async apply(query, context) {
-    // These force the query into a single task, so no step may run early.
-    const isWhole = expressionsIn(query).some(
+    // A shuffle would drop a collation, and other volatile functions have no seed. So no step may run early.
+    const needsOneTask = expressionsIn(query).some(
       each => each.class === 'COLLATE' || (context.functions.isVolatile(each) && !isRandomCall(each)),
     )
-    if (isWhole) return undefined
+    if (needsOneTask) return undefined
     await replaceSamples(query, context)
     return callsRandom(query) ? await asQuery(query, context) : undefined
   },
@@ -54,7 +55,7 @@ async function reading(step: Step, query: Query, context: RuleContext): Promise<
 
 /**
  * Returns a query without random calls, over steps that have computed their values, or else the step that computes the
- * last ones, which must be written to an exchange. Mutates the tree. @throws NotDistributable
+ * last ones, whose rows must be written so that all readers see the same. Mutates the tree. @throws NotDistributable
  */
 async function withSeededValues(query: Query, context: RuleContext): Promise<Query | Step> {
   if (!callsRandom(query)) return query
@@ -73,10 +74,11 @@ async function withSeededValues(query: Query, context: RuleContext): Promise<Que
   const inner = new InnerQueries(context, each => asStep(each, context), inTurn)
   await inner.materialize(query, await inner.find(query))
   if (query.type === 'RECURSIVE_CTE_NODE' || query.cte_map.map.length > 0)
-    throw new NotDistributable('its WITH is recursive')
+    throw new NotDistributable('its WITH is recursive, or cannot run by itself')
   if (!callsRandom(query)) return query
   if (query.type === 'SET_OPERATION_NODE') {
-    if (callsRandom(query.modifiers)) throw new NotDistributable('it is in random order')
+    if (callsRandom(query.modifiers))
+      throw new NotDistributable('the rows of a set operation get no numbers for its random order')
     return { ...query, left: await asQuery(query.left, context), right: await asQuery(query.right, context) }
   }
   const summary = fromsIn(query).find(

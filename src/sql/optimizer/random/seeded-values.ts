@@ -1,3 +1,4 @@
+/** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
 import { randomBytes } from 'node:crypto'
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { nameList } from '../../duckdb/sql-text.ts'
@@ -5,9 +6,7 @@ import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import { isRandomCall } from '../../parser/functions.ts'
 import { expressionsIn } from '../../parser/tree.ts'
 
-/** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
-
-/** Unique across a step's tasks, provided that each reads its rows unsliced and in a repeatable order. */
+/** Unique across a step's tasks, provided that each reads its rows in one pass and in a repeatable order. */
 export const ROW_NUMBER = `(${PART_NUMBER}::UBIGINT << 44) + (row_number() OVER ())::UBIGINT`
 
 /**

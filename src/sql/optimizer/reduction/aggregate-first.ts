@@ -1,8 +1,9 @@
 /**
  * Eager aggregation: groups a large table by its join keys before it is shuffled or broadcast.
  *
+ * Before:
  *   SELECT u.id, count(e.page), count(*) FROM users u LEFT JOIN events e ON e.user_id = u.id GROUP BY u.id
- *
+ * After:
  *   SELECT u.id, coalesce(sum(a), 0), sum(coalesce(n, 1))
  *   FROM users u LEFT JOIN (SELECT user_id, count(page) AS a, count(*) AS n FROM events GROUP BY user_id) e
  *     ON e.user_id = u.id
@@ -54,39 +55,60 @@ export const aggregateFirst: OptimizerRule = {
   name: 'aggregate-first',
   stage: 'select',
   async apply(query, context) {
-    const { binder, functions } = context
+    const { functions } = context
     const joins = joinsOf(query.from_table)
     if (joins.length === 0 || !functions.isGrouped(query)) return undefined
+    // POSITIONAL and ASOF joins pick single rows of a group, and a NATURAL join does not name its keys.
     if (joins.some(({ ref_type: kind }) => kind !== 'REGULAR')) return undefined
-    const aggregates = functions.aggregatesIn(resultsOf(query))
     const lambdas = ownExpressions(resultsOf(query)).filter(each => each.class === 'LAMBDA')
-    if (functions.aggregatesIn(lambdas).length > 0 || !aggregates.every(isPlain)) return undefined
+    // The planner cannot split an aggregate in a lambda into two phases.
+    if (functions.aggregatesIn(lambdas).length > 0) return undefined
+    const aggregates = functions.aggregatesIn(resultsOf(query))
+    if (!aggregates.every(worksOnGroups)) return undefined
     const leaves = visibleLeavesOf(query.from_table)
-    for (const grouped of context.analysis.occurrences) {
-      if (!leaves.includes(grouped.table) || grouped.table.column_name_alias.length > 0) continue
-      if (!context.isLarge(grouped) || !context.analysis.graph.isKeyed(grouped)) continue
-      const moved = movedAggregates(aggregates, grouped, context)
-      const filters = grouped.conditions.map(({ conjunct }) => conjunct)
-      if (moved === undefined || binder.callsUdf([...moved.keys(), filters])) continue
-      const needed = new NeededColumns(query, [...moved.keys(), ...filters])
-      // Only a query that uses the whole row needs a column that it does not name. That row must not gain columns.
-      if (needed.includes(grouped.table, '')) continue
-      const keys = needed.of(grouped.table, grouped.relation)
-      const groupCost = groupCostOf([...moved.values()], keys.length)
-      if (!(await hasRepeatedKeys(grouped, keys, context, { groupCost }))) continue
+    for (const grouped of context.analysis.occurrences.filter(each => leaves.includes(each.table))) {
+      const aggregation = await eagerAggregationOf(query, aggregates, grouped, context)
+      if (aggregation === undefined) continue
       const estimate = await estimatePartitioning(context.analysis, context)
       if (estimate === undefined || !isMovedWhole(grouped, estimate, context)) continue
-      const made = await ifDistributable(() => withGroups(query, { grouped, keys, moved }, estimate, context))
+      const made = await ifDistributable(() => withGroups(query, aggregation, estimate, context))
       if (made !== undefined) return made
     }
     return undefined
   },
 }
 
-function isPlain(call: FunctionCall): boolean {
-  const hasFormula = isMergeable(call) || IGNORE_DUPLICATES.has(call.function_name)
-  const isOrdered = call.order_bys.orders.length > 0
-  return hasFormula && argumentsOf(call).length < 2 && !isOrdered && !call.export_state && !isMethodCall(call)
+/** Whether the aggregate can be computed from groups of rows, by a formula or because it ignores duplicates. */
+function worksOnGroups(call: FunctionCall): boolean {
+  if (!isMergeable(call) && !IGNORE_DUPLICATES.has(call.function_name)) return false
+  // `min(x, 3)` is a list, in which duplicates count.
+  if (argumentsOf(call).length > 1) return false
+  // The formulas know no ORDER BY, no EXPORT_STATE, and no argument that stands before the name, as in `x.sum()`.
+  return call.order_bys.orders.length === 0 && !call.export_state && !isMethodCall(call)
+}
+
+/** How a table would be grouped. Undefined if that would change the result, or remove too few rows. */
+async function eagerAggregationOf(
+  query: Select,
+  aggregates: readonly FunctionCall[],
+  grouped: TableOccurrence,
+  context: SelectRuleContext,
+): Promise<EagerAggregation | undefined> {
+  // `events e(a, b)` names columns by their positions, which differ in the groups.
+  if (grouped.table.column_name_alias.length > 0) return undefined
+  const isLargeJoinInput = context.isLarge(grouped) && context.analysis.graph.isKeyed(grouped)
+  if (!isLargeJoinInput) return undefined
+  const moved = movedAggregates(aggregates, grouped, context)
+  if (moved === undefined) return undefined
+  const filters = grouped.conditions.map(({ conjunct }) => conjunct)
+  // Below the join, a udf would be called for rows that the join drops.
+  if (context.binder.callsUdf([...moved.keys(), filters])) return undefined
+  const needed = new NeededColumns(query, [...moved.keys(), ...filters])
+  // Only a query that uses the whole row needs a column that it does not name. That row must not gain columns.
+  if (needed.includes(grouped.table, '')) return undefined
+  const keys = needed.of(grouped.table, grouped.relation)
+  const groupCost = groupCostOf([...moved.values()], keys.length)
+  return (await hasRepeatedKeys(grouped, keys, context, { groupCost })) ? { grouped, keys, moved } : undefined
 }
 
 /** Undefined if an aggregate that stays above the join depends on how many rows a group has. */
@@ -101,14 +123,18 @@ function movedAggregates(
       ({ class: kind }) => kind === 'FUNCTION' || kind === 'CONSTANT',
     )
     const found = isConstant ? { occurrence: grouped, own: call } : overOneTable(call, analysis.rows)
-    const own = found?.occurrence === grouped ? found.own : undefined
-    if (own?.class === 'FUNCTION' && !call.distinct && isMergeable(call)) moved.set(call, own)
+    const overTable = found?.occurrence === grouped ? found.own : undefined
+    if (overTable?.class === 'FUNCTION' && !call.distinct && isMergeable(call)) moved.set(call, overTable)
     else if (!call.distinct && !IGNORE_DUPLICATES.has(call.function_name)) return undefined
   }
   return moved
 }
 
-/** Runs the groups. @returns a copy of the query that reads them, or its last step @throws NotDistributable */
+/**
+ * Runs the groups.
+ * @returns a copy of the query that reads them, to be planned afresh, or its last step if the join must use their buckets
+ * @throws NotDistributable
+ */
 async function withGroups(
   query: Select,
   { grouped, keys, moved }: EagerAggregation,
@@ -118,7 +144,8 @@ async function withGroups(
   const { binder, catalog, tuning } = context
   const partials = new PartialAggregates(grouped, context)
   const replacements = new Map<object, object>(grouped.conditions.map(each => [each.conjunct, trueLiteral()]))
-  for (const [call, own] of moved) replacements.set(call, named(await partials.merged(own), call.alias))
+  for (const [call, overTable] of moved)
+    replacements.set(call, named(await partials.merged(overTable), call.alias))
   const keyColumns = keys.map(({ name }) => column(name))
   const groups: Select = {
     ...select([...keyColumns, ...partials.items], table(grouped.name)),
@@ -147,11 +174,16 @@ async function withGroups(
     isHashed ? context.runner.exchange(step, cut) : resultOf(step, context),
   )
   catalog.relations.set(name, relation)
-  // Other rules may have to split the join.
-  if (!isHashed || estimate.broadcast.length > 0 || relation.rows <= tuning.mergeRows) return made
+  if (!isHashed) return made
+  // Another large table has a different key, so other rules may have to split the join.
+  if (estimate.broadcast.length > 0) return made
+  const isFew = relation.rows <= tuning.mergeRows
+  if (isFew) return made
   const partners = estimate.partitioned.filter(each => each !== grouped)
   const partnerRows = partners.reduce((sum, each) => sum + (rowsOf(each.relation) ?? Infinity), 0)
-  if (relation.rows * (buckets - 1) <= SHUFFLE_COST * partnerRows) return made
+  // With 8 tasks, a broadcast of 200,000 groups repeats 1.4 million rows. A shuffle of a million rows costs 3 million.
+  const isBroadcastCheaper = relation.rows * (buckets - 1) <= SHUFFLE_COST * partnerRows
+  if (isBroadcastCheaper) return made
   // The shuffle still beats a broadcast. Groups compress so well that their bytes would suggest one, or a single task.
   const broadcastBytes = Math.min(tuning.broadcastBytes, relation.bytes - 1)
   return await planSelect(made, { ...context, tuning: { ...tuning, parts: buckets, broadcastBytes } })

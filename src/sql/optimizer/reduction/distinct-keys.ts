@@ -1,8 +1,9 @@
 /**
  * Removes duplicates from the large side of a semi or anti join, in each task that scans it.
  *
+ * Before:
  *   SELECT … FROM users u WHERE NOT EXISTS (FROM events e WHERE e.user_id = u.id)
- *
+ * After:
  *   SELECT … FROM users u WHERE NOT EXISTS (FROM (SELECT DISTINCT user_id FROM events) e WHERE e.user_id = u.id)
  *
  * Duplicates from different tasks remain, since they change no result and merging them would take a shuffle of its own. SQL
@@ -23,9 +24,10 @@ export const distinctKeys: OptimizerRule = {
     const { catalog } = context
     const tested = testedTables(query, context)
     if (tested.length === 0) return undefined
-    const tables = context.analysis.occurrences.filter(
-      each => tested.includes(each.table) && !catalog.deduplicated.has(each.name) && context.isLarge(each),
-    )
+    const tables = context.analysis.occurrences
+      .filter(each => tested.includes(each.table) && context.isLarge(each))
+      // The rule must not match its own output.
+      .filter(each => !catalog.deduplicated.has(each.name))
     const estimate = tables.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
     if (estimate === undefined) return undefined
     let hasChanged = false
@@ -42,8 +44,10 @@ export const distinctKeys: OptimizerRule = {
 
 /** The tables for which it matters only whether they have a row, and not how often. */
 function testedTables(query: Query, { functions }: SelectRuleContext): From[] {
+  // An aggregate, a window or a LIMIT would count the duplicates.
   const ofQuery = (inner: Query): From[] =>
     inner.type === 'SELECT_NODE' && functions.isLinear(inner) ? ofFrom(inner.from_table) : []
+  // A POSITIONAL join pairs rows by their numbers, which duplicates affect.
   const ofFrom = (from: From): From[] =>
     joinsOf(from).some(({ ref_type: kind }) => kind === 'POSITIONAL')
       ? []

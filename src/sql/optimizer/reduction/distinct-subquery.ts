@@ -1,8 +1,9 @@
 /**
  * Removes duplicates from a large uncorrelated subquery of IN, NOT IN, ANY or ALL, before its result is stored.
  *
+ * Before:
  *   SELECT … FROM users WHERE id NOT IN (SELECT user_id FROM events)
- *
+ * After:
  *   SELECT … FROM users WHERE id NOT IN (SELECT DISTINCT user_id FROM events)
  *
  * One NULL remains if there was any, so three-valued logic is unaffected. The result may then be small enough to
@@ -15,7 +16,7 @@ import { originOf } from '../../planner/scope.ts'
 import type { OptimizerRule, RuleContext } from '../optimizer-rule.ts'
 import { hasRepeatedKeys } from './row-estimates.ts'
 
-/** The DISTINCT takes a shuffle of its own. */
+/** The DISTINCT takes a shuffle of its own, which fewer duplicates would not repay. */
 const ROWS_PER_KEY_MIN = 4
 
 export const distinctSubquery: OptimizerRule = {
@@ -35,15 +36,18 @@ export const distinctSubquery: OptimizerRule = {
 }
 
 async function hasManyDuplicates(query: Query, context: RuleContext): Promise<boolean> {
+  // The estimate comes from the statistics of one table.
   if (query.type !== 'SELECT_NODE' || query.from_table.type !== 'BASE_TABLE') return false
-  if (tablesIn(query).length > 1 || !context.functions.isLinear(query)) return false
+  if (tablesIn(query).length > 1) return false
+  // They say nothing about groups or windows. This also excludes a LIMIT, and the DISTINCT of the rule's own output.
+  if (!context.functions.isLinear(query)) return false
   const { rows } = new QueryAnalysis(query, context)
   const [table] = rows.linear
   if (table === undefined || !isLargeInput(table, partsOfTables([table], context), context)) return false
   const columns = query.select_list.flatMap(item => originOf(item, rows)?.column ?? [])
-  return (
-    columns.length === query.select_list.length &&
-    (await hasRepeatedKeys(table, columns, context, { rowsPerKeyMin: ROWS_PER_KEY_MIN })) &&
-    (await context.binder.binds(query))
-  )
+  const hasComputedItem = columns.length < query.select_list.length
+  if (hasComputedItem) return false
+  if (!(await hasRepeatedKeys(table, columns, context, { rowsPerKeyMin: ROWS_PER_KEY_MIN }))) return false
+  // A correlated subquery does not bind alone, and has no result to store.
+  return await context.binder.binds(query)
 }

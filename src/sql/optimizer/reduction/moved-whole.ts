@@ -11,11 +11,15 @@ export function isMovedWhole(
   { by, partitioned, broadcast, large, parts, scanPlanner }: PartitioningEstimate,
   { analysis }: SelectRuleContext,
 ): boolean {
-  if (!large.includes(table) || scanPlanner.hasReducer(table)) return false
+  if (!large.includes(table)) return false
+  // The keys of a small table filter its scan.
+  if (scanPlanner.hasReducer(table)) return false
   if (broadcast.includes(table)) return true
+  // Ranges of a key are read where they are stored.
   if (by === 'range') return false
+  // The right side of a LEFT join, for example, cannot stay in place: each row on the left must meet all its matches.
   if (!analysis.rows.linear.includes(table)) return true
-  // A partner that a prescan shrinks may be broadcast instead.
+  // It is shuffled only to meet another large table. One that a filter shrinks first may be broadcast instead.
   return partitioned.some(
     each => each !== table && large.includes(each) && !scanPlanner.isWorthPrescan(each, parts),
   )

@@ -32,7 +32,10 @@ export function isMergeable(call: FunctionCall): boolean {
   return MERGES.has(call.function_name)
 }
 
-/** The cost of shuffling and joining a group with the states of these aggregates, relative to a row with their arguments. */
+/**
+ * The cost of shuffling and joining a group with the states of these aggregates, relative to a row with their arguments.
+ * For `sum(a), count(*)` and one key, a group costs 2 + 1 + 3 + 0 = 6, and a row 2 + 1 + 1 = 4, which gives 1.5.
+ */
 export function groupCostOf(calls: readonly FunctionCall[], keyCount: number): number {
   const states = new Map(calls.flatMap(partialsOf).map(each => [signature(each), each.function_name]))
   const costOf = (name: string): number =>
@@ -45,11 +48,11 @@ export function groupCostOf(calls: readonly FunctionCall[], keyCount: number): n
 
 /** In the order of the formula's `partials`. */
 function partialsOf(call: FunctionCall): FunctionCall[] {
-  const { function_name: own } = call
-  return MERGES.get(own)!.partials.map(name => ({
+  const { function_name: called } = call
+  return MERGES.get(called)!.partials.map(name => ({
     ...call,
     alias: '',
-    function_name: own === 'count_star' ? own : name,
+    function_name: called === 'count_star' ? called : name,
   }))
 }
 
@@ -77,10 +80,12 @@ export class PartialAggregates {
     return await expressionOf(this.#context.binder, formula, states)
   }
 
+  /** The value of a partial aggregate above the join. Where an outer join has found no group, it is that of one row of NULLs. */
   async #state(partial: FunctionCall): Promise<Expression> {
     const { analysis, binder } = this.#context
     const state = this.#add(partial)
-    if (analysis.rows.linear.includes(this.#grouped)) return state
+    const isNeverMissing = analysis.rows.linear.includes(this.#grouped)
+    if (isNeverMissing) return state
     const [argument = trueLiteral()] = argumentsOf(partial)
     const isCount = MERGES.get(partial.function_name) === COUNT
     // A NULL adds nothing to an aggregate, whether it is an argument or a missing state.

@@ -55,9 +55,9 @@ function rangeOf(relation: Relation, column: TypedColumn): { min: number; max: n
 
 /**
  * How many distinct values a column may have. Infinite if that is unknown, and for all types whose equal values can be
- * told apart, such as 0.0 and -0.0: no rule may merge those.
+ * told apart, such as 0.0 and -0.0: no rule may merge those. Text that is stored in 3 bits for each row has 2³ = 8.
  */
-export function valuesOf(relation: Relation, column: TypedColumn): number {
+export function distinctValuesOf(relation: Relation, column: TypedColumn): number {
   const { kind } = column.type
   if (relation.kind !== 'stored') return Infinity
   if (kind === 'boolean') return 2
@@ -96,7 +96,9 @@ async function triedSelectivity(
   binder: Binder,
 ): Promise<number | undefined> {
   const range = rangeOf(relation, column)
-  if (range === undefined || binder.callsUdf(filters)) return undefined
+  if (range === undefined) return undefined
+  // A udf must not be called with invented values.
+  if (binder.callsUdf(filters)) return undefined
   const values = range.max - range.min + 1
   const count = Math.min(values, TRIED_VALUES)
   const number = `floor(${range.min} + range::DOUBLE * ${values / count})`
@@ -114,6 +116,9 @@ async function triedSelectivity(
 /**
  * Whether it pays to group a table by these columns before it is shuffled. A task sees only its share of the rows of
  * a key, so more tasks need more rows for each key.
+ *
+ * With 1,000,000 rows, 50,000 keys and 10 tasks, a task has 2 rows for each key on average. It meets 1 − e⁻² of the keys,
+ * and so keeps (1 − e⁻²) / 2 = 43 % of its rows. That pays, but not if a group costs 1.5 rows, which makes it 65 %.
  * @param options.rowsPerKeyMin What the whole table must have too, on average.
  * @param options.groupCost The cost of shuffling and joining a group, relative to a row.
  */
@@ -123,7 +128,7 @@ export async function hasRepeatedKeys(
   planning: PlannerContext,
   { rowsPerKeyMin = 1, groupCost = 1 } = {},
 ): Promise<boolean> {
-  const keys = columns.reduce((product, column) => product * valuesOf(table.relation, column), 1)
+  const keys = columns.reduce((product, column) => product * distinctValuesOf(table.relation, column), 1)
   if (keys === Infinity) return false
   const { parts: tasks } = partitionInPlace(table, table.relation, planning, false)
   const suffices = (rows: number): boolean => {
@@ -132,5 +137,6 @@ export async function hasRepeatedKeys(
     return rows / keys >= rowsPerKeyMin && keptFraction * groupCost <= KEPT_FRACTION_MAX
   }
   const allRows = rowsOf(table.relation) ?? 0
+  // The first test spares the call of DuckDB that the second may need.
   return suffices(allRows) && suffices(allRows * (await selectivityOf(table, planning.binder)))
 }

@@ -1,17 +1,19 @@
 /**
  * Joins a wide table after the other tables have reduced the rows, so that one task reads each of its rows, not all.
  *
+ * Before:
  *   SELECT u.name, u.address, e.amount FROM events e JOIN users u ON u.id = e.user_id WHERE e.day = '2024-02-29'
- *
+ * After:
  *   SELECT u.name, u.address, j.amount
  *   FROM (SELECT user_id, amount FROM events WHERE day = '2024-02-29') j JOIN users u ON u.id = j.user_id
  *
- * Only the order of the joins changes, so no key need be unique. The wide table then stays where it is stored, and the
- * few rows come to it.
+ * Only the order of the joins changes, so no key need be unique. The wide table (users) then stays where it is stored,
+ * and the few rows come to it. The main table (events) is the largest one whose rows can be divided among tasks. A weight
+ * is an estimated size in memory.
  */
 import { hasVariableSize } from '../../duckdb/exchange-types.ts'
 import { leavesOf } from '../../parser/nodes.ts'
-import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 import { copied, replaceNode, type Select } from '../../parser/tree.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { largest, partsOfTables } from '../../planner/planner-context.ts'
@@ -24,8 +26,8 @@ import { joinedFirst } from '../joins/join-order.ts'
 import { estimatePartitioning, readBy } from '../joins/partitioning-estimate.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { runEarly } from '../run-early.ts'
-import { stage } from '../staging.ts'
-import { rowsOf, selectivityOf, valuesOf } from './row-estimates.ts'
+import { stageSubtree } from '../staging.ts'
+import { distinctValuesOf, rowsOf, selectivityOf } from './row-estimates.ts'
 
 /** The assumed weight of a reduced row without its texts: a key and a few numbers. */
 const NUMBERS_BYTES = 4 * VALUE_BYTES
@@ -34,42 +36,85 @@ const CODED_TEXT_BYTES = 1
 /** The rows are only estimated, so the new plan must promise at most this fraction of the work. */
 const WORK_FRACTION_MAX = 1 / 2
 
+interface JoinSizes {
+  /** The number of tasks. */
+  parts: number
+  wideWeight: number
+  /** The weight of the other tables' rows, once they are filtered and joined. */
+  reducedWeight: number
+  /** Without this rule, the wide table would be shuffled, and not broadcast. */
+  isShuffled: boolean
+}
+
 export const wideTableLast: OptimizerRule = {
   name: 'wide-table-last',
   stage: 'select',
   async apply(query, context) {
-    const { binder, catalog, tuning } = context
-    if (query.from_table.type !== 'JOIN' || mayStopAtLimit(query, context)) return undefined
-    if (binder.callsUdf([query.from_table, query.where_clause])) return undefined
-    const { analysis } = context
-    const { occurrences, graph, rows } = analysis
-    const main = largest(rows.linear, sizeOf)
-    if (main === undefined || catalog.results.has(main.name) || analysis.hasOuterAggregate) return undefined
-    const parts = partsOfTables(occurrences, context)
-    const candidates = occurrences.filter(each => each !== main && isWide(each, query) && graph.isKeyed(each))
-    const wide = largest(candidates, each => weightOfAll([each]))
-    // A filtered table is prescanned, and then only the rows that remain are broadcast.
-    if (wide === undefined || new ScanPlanner(analysis, context).hasReducer(wide)) return undefined
-    const weight = weightOfAll([wide])
-    if ((parts - 1) * weight <= tuning.broadcastBytes) return undefined
-    const estimate = await estimatePartitioning(analysis, context)
-    const isPartitioned = estimate?.large.includes(wide) === true && estimate.partitioned.includes(wide)
-    if (estimate?.by === 'range' && estimate.partitioned.includes(wide)) return undefined
-    const reached = graph.reachedFrom([main], each => each !== undefined && each !== wide)
-    const first = occurrences.filter(each => reached.has(each))
-    const reducedWeight = (await joinedRowsOf(main, first, context)) * rowWeightOf(first)
-    const workBefore = weight * (isPartitioned ? 1 + SHUFFLE_COST : parts)
-    const workAfter = weight + reducedWeight * (SHUFFLE_COST + parts)
-    if (workAfter > WORK_FRACTION_MAX * workBefore) return undefined
-    return await ifDistributable(() => withFirst(copied(query), first, context))
+    if (query.from_table.type !== 'JOIN') return undefined
+    if (mayStopAtLimit(query, context)) return undefined
+    // A udf in the first step would be called for rows that the join with the wide table drops.
+    if (context.binder.callsUdf([query.from_table, query.where_clause])) return undefined
+    const first = await tablesToJoinFirst(query, context)
+    return first && (await withFirstJoinRun(copied(query), first, context))
   },
 }
 
-/** Whether the query reads all rows of a stored table, with text or lists. */
+/** The main table, and those that it reaches without the wide one. Undefined unless joining them first pays. */
+async function tablesToJoinFirst(
+  query: Select,
+  context: SelectRuleContext,
+): Promise<TableOccurrence[] | undefined> {
+  const { analysis, catalog, tuning } = context
+  const { occurrences, graph, rows } = analysis
+  // A subquery that aggregates the outer rows makes the whole query run in one task.
+  if (analysis.hasOuterAggregate) return undefined
+  const main = largest(rows.linear, sizeOf)
+  // No side of a FULL join can be divided alone.
+  if (main === undefined) return undefined
+  // An earlier step has reduced these rows already, as in this rule's own output.
+  if (catalog.results.has(main.name)) return undefined
+
+  const candidates = occurrences.filter(each => each !== main && isWide(each, query) && graph.isKeyed(each))
+  const wide = largest(candidates, each => weightOfAll([each]))
+  if (wide === undefined) return undefined
+  // The keys of a small table filter its scan, so only the rows that remain are broadcast.
+  if (new ScanPlanner(analysis, context).hasReducer(wide)) return undefined
+  const parts = partsOfTables(occurrences, context)
+  const wideWeight = weightOfAll([wide])
+  const repeatedWeight = (parts - 1) * wideWeight
+  // The most that the rule could save is not worth another step.
+  if (repeatedWeight <= tuning.broadcastBytes) return undefined
+  const estimate = await estimatePartitioning(analysis, context)
+  const isPartitioned = estimate?.partitioned.includes(wide) === true
+  // A join by ranges of its key already reads each row once, where it is stored.
+  if (isPartitioned && estimate.by === 'range') return undefined
+
+  const reached = graph.reachedFrom([main], each => each !== undefined && each !== wide)
+  const first = occurrences.filter(each => reached.has(each))
+  const reducedWeight = (await joinedRowsOf(main, first, context)) * rowWeightOf(first)
+  const isShuffled = isPartitioned && estimate.large.includes(wide)
+  return savesEnoughWork({ parts, wideWeight, reducedWeight, isShuffled }) ? first : undefined
+}
+
+/**
+ * Work is counted in bytes read, and a shuffled byte counts `SHUFFLE_COST` (3) times. Before, the wide table is read by
+ * every task, or read once and shuffled. After, it is read once, and the reduced rows are written and read by every task.
+ *
+ * With 8 tasks, a wide table of 100 MB and reduced rows of 10 MB, the work after is 100 + 10 × (3 + 8) = 210 MB. That is
+ * under half of a broadcast's 8 × 100 = 800 MB, but not of a shuffle's (1 + 3) × 100 = 400 MB.
+ */
+function savesEnoughWork({ parts, wideWeight, reducedWeight, isShuffled }: JoinSizes): boolean {
+  const workBefore = wideWeight * (isShuffled ? 1 + SHUFFLE_COST : parts)
+  const workAfter = wideWeight + reducedWeight * (SHUFFLE_COST + parts)
+  return workAfter <= WORK_FRACTION_MAX * workBefore
+}
+
+/** Whether the outermost FROM reads all rows of a stored table, with text or lists that do not compress to a code. */
 function isWide({ table, relation, columns, conditions }: TableOccurrence, query: Select): boolean {
-  const isWhole = relation.kind === 'stored' && conditions.length === 0
+  const isReadWhole = relation.kind === 'stored' && conditions.length === 0
+  const isInOutermostFrom = leavesOf(query.from_table).includes(table)
   const texts = columns.filter(hasVariableSize)
-  if (!isWhole || texts.length === 0 || !leavesOf(query.from_table).includes(table)) return false
+  if (!isReadWhole || !isInOutermostFrom || texts.length === 0) return false
   return bytesOf(relation, texts) > CODED_TEXT_BYTES * (rowsOf(relation) ?? 0)
 }
 
@@ -78,6 +123,7 @@ function mayStopAtLimit(query: Select, { functions }: SelectRuleContext): boolea
   return query.modifiers[0]?.type === 'LIMIT_MODIFIER' && !functions.isGrouped(query)
 }
 
+/** The weight of one row of the join of these tables. */
 function rowWeightOf(tables: readonly TableOccurrence[]): number {
   return tables.reduce((sum, { relation, columns }) => {
     const texts = columns.filter(hasVariableSize)
@@ -85,7 +131,10 @@ function rowWeightOf(tables: readonly TableOccurrence[]): number {
   }, NUMBERS_BYTES)
 }
 
-/** Estimates the rows of a join in which each row of the main table has at most one match in each other table. */
+/**
+ * Estimates the rows of a join in which each row of the main table has at most one match in each other table. Of 8,000
+ * events, a filter on one of 1,000 days leaves 8. Infinite for text files, whose rows are not counted in advance.
+ */
 async function joinedRowsOf(
   main: TableOccurrence,
   tables: readonly TableOccurrence[],
@@ -101,32 +150,32 @@ async function joinedRowsOf(
   return rows
 }
 
-/** The fraction of the joined rows whose key is among those of an earlier result. */
+/** The fraction of the joined rows whose key is among those of an earlier result: 1 / 20 for 50 rows and 1,000 keys. */
 function matchedFraction(result: TableOccurrence, { analysis }: SelectRuleContext): number {
   const keyCounts = analysis.links.flatMap(({ from, to }) => {
     if (from.occurrence !== result || !isOrigin(to) || !analysis.rows.linear.includes(to.occurrence))
       return []
     const { relation } = to.occurrence
-    const values = valuesOf(relation, to.column)
+    const values = distinctValuesOf(relation, to.column)
     return values === Infinity ? [] : [Math.min(values, rowsOf(relation) ?? Infinity)]
   })
   return Math.min(1, ...keyCounts.map(keys => (rowsOf(result.relation) ?? keys) / keys))
 }
 
 /** Runs the join of these tables, and makes the query read its result. Mutates the tree. @throws NotDistributable */
-async function withFirst(
+async function withFirstJoinRun(
   query: Select,
   tables: readonly TableOccurrence[],
   context: SelectRuleContext,
 ): Promise<Select> {
   const { analysis, binder, catalog } = context
-  const own = readBy(query.from_table, tables)
-  const written = [...leavesOf(query.from_table), ...joinsOf(query.from_table)].find(each => {
-    const read = readBy(each, analysis.occurrences)
-    return read.length === own.length && read.every(table => own.includes(table))
+  const joined = readBy(query.from_table, tables)
+  const asWritten = [...leavesOf(query.from_table), ...joinsOf(query.from_table)].find(subtree => {
+    const read = readBy(subtree, analysis.occurrences)
+    return read.length === joined.length && read.every(table => joined.includes(table))
   })
-  const part = written ?? (await joinedFirst(query, own, context))
-  const inner = await stage(query, part, context)
+  const part = asWritten ?? (await joinedFirst(query, joined, context))
+  const inner = await stageSubtree(query, part, context)
   if (readBy(inner, tables).length < tables.length)
     throw new NotDistributable('a table that reduces the rows would come late')
   if (!haveSameTypes(await binder.describe(query), context.columns))

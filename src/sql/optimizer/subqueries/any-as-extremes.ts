@@ -1,8 +1,9 @@
 /**
  * MIN/MAX rewrite of a quantified comparison, so that its subquery need not be broadcast.
  *
+ * Before:
  *   FROM offers WHERE price > ALL (SELECT price FROM sales)
- *
+ * After:
  *   FROM offers WHERE price > ALL (SELECT unnest([min(price), max(price)]) FROM sales GROUP BY price IS NULL)
  *
  * If any value satisfies `<`, `<=`, `>`, `>=` or `<>`, the minimum or the maximum does. A plain MIN/MAX is wrong for
@@ -12,36 +13,29 @@ import { isNumeric, TIMESTAMP, type DataType } from '../../../rows/types/data-ty
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
-import { expressionsIn } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../optimizer-rule.ts'
+import { expressionsIn, type Query } from '../../parser/tree.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { selectOf } from '../trees.ts'
 
-/** Two extremes and two NULLs. */
+/** The rule's own output has at most two extremes and two NULLs. */
 const RESULT_ROWS_MAX = 4
 
 export const anyAsExtremes: OptimizerRule = {
   name: 'any-as-extremes',
   stage: 'select',
   async apply(query, context) {
-    const { binder, catalog } = context
+    const { binder } = context
     for (const test of expressionsIn(query)) {
-      if (test.class !== 'SUBQUERY') continue
-      const { subquery, subquery_type: kind, comparison_type: comparison } = test
-      if (kind !== 'ANY' || comparison === 'COMPARE_EQUAL') continue
-      // A subquery that is not correlated has run by now, and reads its result.
-      const { node } = subquery
-      if (node.type !== 'SELECT_NODE' || node.from_table.type !== 'BASE_TABLE') continue
-      const relation = catalog.relations.get(node.from_table.table_name)
-      const isResult =
-        node.select_list.every(isPlainStar) && node.where_clause === null && context.functions.isLinear(node)
-      if (!isResult || relation?.kind !== 'exchange' || relation.rows <= RESULT_ROWS_MAX) continue
-      const { columns } = relation
-      if (columns.length > 1 || !context.isLarge({ relation, columns })) continue
-      if (!(await isOrdered(columns[0]!.type, binder))) continue
+      if (test.class !== 'SUBQUERY' || test.subquery_type !== 'ANY') continue
+      // Any value may be the equal one, not only an extreme.
+      if (test.comparison_type === 'COMPARE_EQUAL') continue
+      const { subquery } = test
+      const type = typeOfLargeResult(subquery.node, context)
+      if (type === undefined || !(await keepsOrderInCasts(type, binder))) continue
       subquery.node = await selectOf(
         binder,
         'SELECT unnest([low, high]) FROM (SELECT min(y) AS low, max(y) AS high FROM source AS s(y) GROUP BY y IS NULL)',
-        { source: node },
+        { source: subquery.node },
       )
       return query
     }
@@ -49,8 +43,25 @@ export const anyAsExtremes: OptimizerRule = {
   },
 }
 
+/** The type of the subquery's only column. Undefined unless it has run, and its result is too large to broadcast. */
+function typeOfLargeResult(subquery: Query, context: SelectRuleContext): DataType | undefined {
+  // An uncorrelated subquery has become `SELECT * FROM result` by now.
+  if (subquery.type !== 'SELECT_NODE' || subquery.from_table.type !== 'BASE_TABLE') return undefined
+  const relation = context.catalog.relations.get(subquery.from_table.table_name)
+  const readsWholeTable =
+    subquery.select_list.every(isPlainStar) &&
+    subquery.where_clause === null &&
+    context.functions.isLinear(subquery)
+  if (!readsWholeTable || relation?.kind !== 'exchange') return undefined
+  if (relation.rows <= RESULT_ROWS_MAX) return undefined
+  const { columns } = relation
+  // The extremes of each column need not form a row of the result.
+  if (columns.length > 1) return undefined
+  return context.isLarge({ relation, columns }) ? columns[0]!.type : undefined
+}
+
 /** Whether the order of a type survives any implicit cast in a comparison. */
-async function isOrdered(type: DataType, { database }: Binder): Promise<boolean> {
+async function keepsOrderInCasts(type: DataType, { database }: Binder): Promise<boolean> {
   if (!isSameType(type, TIMESTAMP))
     return isNumeric(type) || type.kind === 'text' || type.kind === 'date' || type.kind === 'timestamptz'
   // Across a daylight saving gap, a later TIMESTAMP may cast to an earlier instant.

@@ -3,9 +3,7 @@ import { argumentsOf, conjuncts } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Select } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
 
-/** Shared helpers of the rules for disjunctive join conditions. */
-
-/** Each operand of OR costs a join of its own. */
+/** An OR with more operands is not expanded, since each costs a join of its own. */
 export const BRANCHES_MAX = 8
 
 /** Empty unless the condition is an OR. */

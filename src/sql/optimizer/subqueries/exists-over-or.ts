@@ -1,8 +1,9 @@
 /**
  * OR expansion for disjunctive correlation: gives each EXISTS an equi-join key by which it can be partitioned.
  *
+ * Before:
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail OR u.phone = l.phone)
- *
+ * After:
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail) OR EXISTS (FROM users u WHERE u.phone = l.phone)
  */
 import { conjuncts, constant, operation, select } from '../../parser/nodes.ts'
@@ -17,7 +18,9 @@ export const existsOverOr: OptimizerRule = {
   async apply(query, context) {
     for (const test of subqueriesIn([query.where_clause, query.select_list])) {
       const inner = test.subquery_type === 'EXISTS' ? test.subquery.node : undefined
-      if (inner?.type !== 'SELECT_NODE' || !context.functions.isLinear(inner)) continue
+      if (inner?.type !== 'SELECT_NODE') continue
+      // HAVING, QUALIFY or OFFSET would see the rows of one branch instead of all.
+      if (!context.functions.isLinear(inner)) continue
       const branches = await branchesOf(inner, context)
       if (branches === undefined) continue
       const tests = branches.map(node => ({ ...test, alias: '', subquery: { node } }))
@@ -28,7 +31,10 @@ export const existsOverOr: OptimizerRule = {
   },
 }
 
-/** Undefined if the subquery is small, has a key already, or would lack one in some branch. */
+/**
+ * One subquery for each operand of an OR. Undefined where that saves no broadcast: if the subquery is small, has a key
+ * already, or would lack one in some branch.
+ */
 async function branchesOf(inner: Select, context: SelectRuleContext): Promise<Select[] | undefined> {
   const conditions = conjuncts(inner.where_clause)
   const candidates = conditions.filter(
@@ -36,8 +42,10 @@ async function branchesOf(inner: Select, context: SelectRuleContext): Promise<Se
   )
   if (candidates.length === 0) return undefined
   const tables = tablesIn(inner.from_table)
-  if (!context.analysis.occurrences.some(each => tables.includes(each.table) && context.isLarge(each)))
-    return undefined
+  const isLarge = context.analysis.occurrences.some(
+    each => tables.includes(each.table) && context.isLarge(each),
+  )
+  if (!isLarge) return undefined
   const isCorrelated = async (condition: Expression): Promise<boolean> =>
     !(await context.binder.binds({ ...select([constant(1)], inner.from_table), where_clause: condition }))
   const hasKey = async (some: Expression[]): Promise<boolean> =>

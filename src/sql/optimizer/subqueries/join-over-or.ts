@@ -1,8 +1,9 @@
 /**
  * OR expansion: replaces a nested-loop join on a disjunction by a union of equi-joins.
  *
+ * Before:
  *   SELECT l.id, u.name FROM leads l JOIN users u ON l.mail = u.mail OR l.phone = u.phone
- *
+ * After:
  *   SELECT id, name FROM (
  *     SELECT l.id, u.name FROM leads l JOIN users u ON l.mail = u.mail
  *     UNION ALL
@@ -21,10 +22,11 @@ import {
   type Expression,
   type From,
   type Query,
+  type Select,
 } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
-import { stage } from '../staging.ts'
+import { stageSubtree } from '../staging.ts'
 import { conjunction, unionAll } from '../trees.ts'
 import { BRANCHES_MAX, conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
 
@@ -32,22 +34,10 @@ export const joinOverOr: OptimizerRule = {
   name: 'join-over-or',
   stage: 'select',
   async apply(query, context) {
-    const split = [...conjuncts(query.where_clause), ...filtersOf(query.from_table)].find(condition => {
-      const branches = disjuncts(condition)
-      if (branches.length === 0 || branches.length > BRANCHES_MAX) return false
-      if (ownExpressions(condition).some(each => each.class === 'SUBQUERY')) return false
-      const isJoinedBy = (conditions: Expression[], pair: BaseTable[]): boolean =>
-        largePairs(conditions, context).some(other => other.every(table => pair.includes(table)))
-      return largePairs(conjuncts(branches[0]!), context).some(
-        pair =>
-          lacksKey(pair, context) &&
-          branches.every(branch => isJoinedBy(conjuncts(branch), pair)) &&
-          !isJoinedBy(conjunctsOf(query), pair) &&
-          !isJoinedByName(query.from_table, pair),
-      )
-    })
+    const conditions = [...conjuncts(query.where_clause), ...filtersOf(query.from_table)]
+    const split = conditions.find(each => isWorthSplitting(each, query, context))
     if (split === undefined) return undefined
-    await stage(query, query.from_table, context)
+    await stageSubtree(query, query.from_table, context)
     const staged = query.from_table.type === 'SUBQUERY' ? query.from_table.subquery : undefined
     // A condition that uses an alias of the select list has stayed outside.
     if (staged?.node.type !== 'SELECT_NODE' || !conjunctsOf(staged.node).includes(split)) return undefined
@@ -60,6 +50,24 @@ export const joinOverOr: OptimizerRule = {
       .reduce(unionAll)
     return query
   },
+}
+
+/** Whether the condition is an OR whose branches all give a key to two large tables that have none. */
+function isWorthSplitting(condition: Expression, query: Select, context: SelectRuleContext): boolean {
+  const branches = disjuncts(condition)
+  if (branches.length === 0 || branches.length > BRANCHES_MAX) return false
+  // Each later branch would repeat the subquery, to exclude its rows.
+  if (ownExpressions(condition).some(each => each.class === 'SUBQUERY')) return false
+  const isJoinedBy = (conditions: Expression[], pair: BaseTable[]): boolean =>
+    largePairs(conditions, context).some(other => other.every(table => pair.includes(table)))
+  const isJoinedAlready = (pair: BaseTable[]): boolean =>
+    isJoinedBy(conjunctsOf(query), pair) || isJoinedByName(query.from_table, pair)
+  return largePairs(conjuncts(branches[0]!), context).some(
+    pair =>
+      lacksKey(pair, context) &&
+      branches.every(branch => isJoinedBy(conjuncts(branch), pair)) &&
+      !isJoinedAlready(pair),
+  )
 }
 
 /** The conditions of inner joins, except those on the null-supplying side of an outer join. */
@@ -86,6 +94,7 @@ function lacksKey(pair: readonly BaseTable[], { analysis }: SelectRuleContext): 
   return analysis.occurrences.some(each => pair.includes(each.table) && !analysis.graph.isKeyed(each))
 }
 
+/** Whether USING or NATURAL may join the two tables. */
 function isJoinedByName(from: From, pair: readonly BaseTable[]): boolean {
   return joinsOf(from).some(
     join =>

@@ -1,8 +1,9 @@
 /**
  * Common conjunct extraction: factors a join key out of a disjunction, as TPC-H query 19 needs.
  *
+ * Before:
  *   FROM orders o, users u WHERE (o.user_id = u.id AND u.is_new) OR (o.user_id = u.id AND o.total > 100)
- *
+ * After:
  *   FROM orders o, users u WHERE o.user_id = u.id AND (u.is_new OR o.total > 100)
  *
  * The distributive law also holds in three-valued logic. DuckDB does the same, but only within a task.
@@ -26,13 +27,16 @@ export const keyOutOfOr: OptimizerRule = {
     if (changes.length === 0) return undefined
     const { occurrences, graph } = context.analysis
     const large = occurrences.filter(context.isLarge)
-    // If the tables already have join keys, the equality is probably a low-cardinality filter, and a poor key.
-    if (large.length < 2 || large.every(each => graph.isKeyed(each))) return undefined
+    // Only two large tables need a key to be co-partitioned.
+    if (large.length < 2) return undefined
+    // If they have join keys already, the equality is probably a low-cardinality filter, and a poor key.
+    if (large.every(each => graph.isKeyed(each))) return undefined
     for (const { condition, made } of changes) replaceNode(condition, made)
     return query
   },
 }
 
+/** Undefined unless the condition is an OR whose branches share an equality. */
 function factored(condition: Expression): Expression | undefined {
   const branches = disjuncts(condition).map(conjuncts)
   const keys = (branches[0] ?? [])

@@ -1,8 +1,9 @@
 /**
  * Pulls correlated subqueries above an aggregation, so that they can be co-partitioned with its result.
  *
+ * Before:
  *   SELECT e.page, sum(amount) FROM events e GROUP BY 1 HAVING sum(amount) > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
- *
+ * After:
  *   SELECT page, total FROM (SELECT page, sum(amount) AS total FROM events GROUP BY 1) e
  *   WHERE total > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
  *
@@ -26,6 +27,7 @@ export const subqueryOverGroups: OptimizerRule = {
     if (!functions.isGrouped(given) || !hasLargeSubquery(given, context)) return undefined
     const resolved = await resolveSelect(given, context)
     const { query } = resolved
+    // A subquery that is a key would stay with the groups, and the rule would match them again.
     if (subqueriesIn(query.group_expressions).length > 0) return undefined
     const alias = qualifierOf(query) ?? catalog.freshName('j')
     const passed = namedKeys(resolved, given, alias)
@@ -42,6 +44,7 @@ export const subqueryOverGroups: OptimizerRule = {
       qualify: null,
       modifiers: [],
     }
+    // With no key and no aggregate left, the derived table would have no column, or a row for each input row.
     if (passed.size === 0 || !functions.isGrouped(groups)) return undefined
     return {
       ...select(outer.items, fenced(groups, alias)),
@@ -70,7 +73,10 @@ function qualifierOf(query: Select): string | undefined {
     .map(nameParts)
     .flatMap(([first, second]) => (second === undefined ? [] : [folded(first!)]))
   const [only, other] = leavesOf(query.from_table).filter(({ alias }) => mentioned.includes(folded(alias)))
-  if (other !== undefined) throw new NotDistributable('its subqueries name several tables around them')
+  if (other !== undefined)
+    throw new NotDistributable(
+      'its subqueries name several outer tables, and the groups can take only one alias',
+    )
   return only?.alias
 }
 
@@ -81,16 +87,18 @@ function namedKeys(
   alias: string,
 ): Map<string, Expression> {
   const columns = query.group_expressions.filter(key => key.class === 'COLUMN_REF')
-  const nameOf = (key: Expression): string => nameParts(key).at(-1)!
+  const columnNameOf = (key: Expression): string => nameParts(key).at(-1)!
   const passed = new Map<string, Expression>()
   for (const key of columns) {
-    const [name, meaning] = [nameOf(key), meaningOf(key)]
-    if (folded(name) === folded(alias)) throw new NotDistributable(`${name} may mean two things`)
+    const [name, meaning] = [columnNameOf(key), meaningOf(key)]
+    if (folded(name) === folded(alias))
+      throw new NotDistributable(`${name} would name both a key and the table of the groups`)
     const namesakes = [
-      ...columns.filter(each => folded(nameOf(each)) === folded(name)),
+      ...columns.filter(each => folded(columnNameOf(each)) === folded(name)),
       ...given.select_list.filter(each => folded(each.alias) === folded(name)),
     ]
     const isCalledSo = [column(name), qualified(alias, name)].some(each => meaningOf(each) === meaning)
+    // Any other key gets a fresh name, so that a subquery cannot take it for another column.
     if (isCalledSo && namesakes.every(each => meaningOf(each) === meaning))
       passed.set(meaning, named(key, name))
   }

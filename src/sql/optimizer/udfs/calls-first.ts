@@ -2,8 +2,9 @@
  * Moves the udf calls below a grouping, window, sort or set operation into a derived table, for `spread-calls`. Whole
  * expressions move, so that a CASE or TRY still guards its calls.
  *
+ * Before:
  *   SELECT k, sum(f(x) + 1) FROM t WHERE g(x) GROUP BY k
- *
+ * After:
  *   SELECT k, sum(q) FROM (SELECT k, f(x) + 1 AS q FROM t WHERE g(x)) GROUP BY k
  */
 import { resultsOf, windowsOf } from '../../parser/functions.ts'
@@ -33,11 +34,15 @@ export const callsFirst: OptimizerRule = {
         left: await computedSide(given.left, context),
         right: await computedSide(given.right, context),
       }
-    if (given.type !== 'SELECT_NODE' || functions.isLinear(given)) return undefined
+    if (given.type !== 'SELECT_NODE') return undefined
+    // `spread-calls` takes a SELECT that only filters and projects as it is.
+    if (functions.isLinear(given)) return undefined
+    // One task stops at the LIMIT, whereas a derived table would make the calls for all rows.
     if (hasLimit(given) && !readsAllFirst(given, functions)) return undefined
     const resolved = await resolveSelect(given, context)
     const query = copied(resolved.query)
     const calls = perRowOfFrom({ ...resolved, query }, context).filter(each => binder.callsUdf(each))
+    // No call is made for each row of FROM.
     if (!binder.callsUdf([calls, query.from_table, query.where_clause])) return undefined
     return await computeFirst({ ...resolved, query }, calls, context)
   },
@@ -67,6 +72,7 @@ function perRowOfFrom({ query, meaningOf }: ResolvedSelect, { functions }: RuleC
   }
   const windows = windowsOf(query)
   if (windows.length > 0) return windows.flatMap(operandsOf)
+  // The unnests of one SELECT advance together, so none may move away from the others.
   const clauses = [query.select_list, query.modifiers.filter(({ type }) => !type.startsWith('LIMIT'))]
   return outermost(clauses, each => !ownExpressions(each).some(part => functions.isUnnesting(part)))
 }

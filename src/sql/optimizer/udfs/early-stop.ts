@@ -1,7 +1,7 @@
 import { windowsOf, type Functions } from '../../parser/functions.ts'
 import { isQuery, ownExpressions, walk, type Query } from '../../parser/tree.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { keysOf } from '../windows/window-analysis.ts'
+import { windowKeysOf } from '../windows/window-analysis.ts'
 
 /** Whether a single task may reach the LIMIT after a few calls, whereas separate steps would make them for all rows. */
 export function mayStopEarly(query: Query, planning: PlannerContext): boolean {
@@ -11,6 +11,7 @@ export function mayStopEarly(query: Query, planning: PlannerContext): boolean {
   return callsWhileStreaming(clauses, planning)
 }
 
+/** Whether a udf is called as the rows are pulled: in the query, or in an inner one that need not read all its input first. */
 function callsWhileStreaming(query: Query, planning: PlannerContext): boolean {
   const { binder, functions } = planning
   const clauses = Object.values(query)
@@ -31,5 +32,5 @@ export function readsAllFirst(query: Query, functions: Functions): boolean {
   if (query.modifiers.some(({ type }) => type === 'ORDER_MODIFIER' || type === 'DISTINCT_MODIFIER'))
     return true
   if (query.type !== 'SELECT_NODE') return false
-  return functions.isGrouped(query) || windowsOf(query).some(each => keysOf(each).length > 0)
+  return functions.isGrouped(query) || windowsOf(query).some(each => windowKeysOf(each).length > 0)
 }

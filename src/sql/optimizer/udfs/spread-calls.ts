@@ -1,9 +1,10 @@
 /**
- * Runs a linear SELECT with costly udf calls on all workers. The rows that reach the calls are computed first, and each
- * task gets an equal run of them, so the result keeps its order.
+ * Spreads a SELECT that only filters and projects, but with costly udf calls, over all workers. The rows that reach the
+ * calls are computed first, and each task gets an equal run of them, so the result keeps its order.
  *
+ * Before:
  *   SELECT f(x) FROM t WHERE y > 0 AND g(x)
- *
+ * After:
  *   rows:      SELECT x FROM t WHERE y > 0
  *   each task: SELECT f(x) FROM its_rows WHERE g(x)
  */
@@ -21,7 +22,7 @@ import { weightOf, type Exchange } from '../../planner/steps/relation.ts'
 import { POSITION, reading, ROWS, type Input } from '../../planner/steps/step.ts'
 import { joinsOf } from '../from-columns.ts'
 import type { OptimizerRule, RuleContext } from '../optimizer-rule.ts'
-import { stage } from '../staging.ts'
+import { stageSubtree } from '../staging.ts'
 import { selectOf } from '../trees.ts'
 
 /** A table function such as range() may give more rows than a disk holds. With this many, it stays in one task. */
@@ -32,23 +33,33 @@ export const spreadCalls: OptimizerRule = {
   stage: 'costly',
   async apply(query, context) {
     const { binder, catalog, tuning, workers } = context
-    if (query.type !== 'SELECT_NODE' || new QueryAnalysis(query, context).hasOuterAggregate) return undefined
+    if (query.type !== 'SELECT_NODE') return undefined
+    // A subquery that aggregates the outer rows needs them all in one task.
+    if (new QueryAnalysis(query, context).hasOuterAggregate) return undefined
     const found = await sourceOf(query, context)
     if (found === undefined) return undefined
     const { holder, source } = found
-    const inner = await stage(holder, source, context, { moves: conjunct => !binder.callsUdf(conjunct) })
-    if (!haveSameTypes(await binder.describe(query), context.columns)) return undefined
+    const inner = await stageSubtree(holder, source, context, {
+      moves: conjunct => !binder.callsUdf(conjunct),
+    })
+    const keepsTypes = haveSameTypes(await binder.describe(query), context.columns)
+    if (!keepsTypes) return undefined
     const rows = await computed(inner, context)
     if (rows === undefined) return undefined
     const wanted = bucketsFor(tuning.parts ?? countOf(workers), weightOf(rows, rows.columns), context)
     const parts = Math.min(wanted, bucketsMax(context), rows.rows)
+    // With one worker or one row, there is nothing to spread.
     if (parts < 2) return undefined
     const position = catalog.freshName(POSITION)
     const input = await divided(rows, position, parts, context)
     // DuckDB does not keep the order of the rows that it writes to buckets.
-    const ordered = await selectOf(binder, `SELECT * EXCLUDE (${position}) FROM own ORDER BY ${position}`, {
-      own: await standInFor(inner, input.name, context),
-    })
+    const ordered = await selectOf(
+      binder,
+      `SELECT * EXCLUDE (${position}) FROM numbered ORDER BY ${position}`,
+      {
+        numbered: await standInFor(inner, input.name, context),
+      },
+    )
     replaceNode(source, derivedTable(ordered, source.alias))
     const inputs = [input, ...plainInputs(query, catalog).filter(({ name }) => name !== input.name)]
     return {
@@ -62,14 +73,19 @@ export const spreadCalls: OptimizerRule = {
   },
 }
 
-/** A part of a FROM that has no calls and in which the query is linear, with the SELECT that holds it. */
+/**
+ * A part of a FROM that has no calls and whose rows can be divided among tasks, with the SELECT that holds it. A table that
+ * supplies the arguments of a call is preferred.
+ */
 async function sourceOf(
   query: Select,
   context: RuleContext,
 ): Promise<{ holder: Select; source: From } | undefined> {
   const { binder, functions } = context
   const { from_table: from, where_clause: where } = query
-  if (!functions.isLinear(query) || from.type === 'EMPTY') return undefined
+  // `calls-first` and `calls-last` separate the calls from groups, windows, sorts and limits.
+  if (!functions.isLinear(query)) return undefined
+  if (from.type === 'EMPTY') return undefined
   // Other joins may have far more rows than their tables, or than there are calls.
   if (joinsOf(from).every(isEquiJoin) && !binder.callsUdf([from, where]))
     return { holder: query, source: from }
@@ -90,6 +106,7 @@ function isEquiJoin({ using_columns: using, condition }: Join): boolean {
   return using.length > 0 || conjuncts(condition).some(({ type }) => type === 'COMPARE_EQUAL')
 }
 
+/** The items whose rows can be divided among tasks: both sides of an inner join, but only the left of a LEFT join. */
 function linearLeavesOf(from: From): From[] {
   return from.type === 'JOIN' ? sidesOf(from).linear.flatMap(side => linearLeavesOf(from[side])) : [from]
 }

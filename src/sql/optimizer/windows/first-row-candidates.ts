@@ -2,8 +2,9 @@
  * A ranking sorts all its rows. An aggregate finds the N-th value of each key much faster, and rows beyond that value cannot
  * be among the first N. The window still ranks the others, so it alone decides on ties and NULLs.
  *
+ * Before:
  *   FROM t QUALIFY rank() OVER (PARTITION BY k ORDER BY ts DESC) <= 3
- *
+ * After:
  *   FROM t ANTI JOIN (SELECT k, max(ts, 3)[3] AS bound FROM t GROUP BY k) b ON t.k IS NOT DISTINCT FROM b.k AND ts < bound
  *   QUALIFY rank() OVER (PARTITION BY k ORDER BY ts DESC) <= 3
  */
@@ -12,7 +13,7 @@ import { identifier, renamed } from '../../duckdb/sql-text.ts'
 import { hasLongRows } from '../../planner/steps/relation.ts'
 import type { Step } from '../../planner/steps/step.ts'
 
-/** The aggregate holds this many values for each key, which it cannot spill. */
+/** The aggregate holds up to this many values for each key, since it cannot spill them. */
 const COUNT_MAX = 100
 /** Aggregates, joins and sorts all compare these types alike. */
 const PLAIN_KINDS: ReadonlySet<DataType['kind']> = new Set([
@@ -40,8 +41,9 @@ interface Ranking {
 export function firstRowCandidates(source: Step, { keys, sortColumn, isDescending, count }: Ranking): string {
   // Long rows are few, so their sort is cheap, while another copy of them could exhaust the memory.
   if (source.inputs.some(hasLongRows)) return source.sql
-  if (count > COUNT_MAX || ![...keys, sortColumn].every(({ type }) => PLAIN_KINDS.has(type.kind)))
-    return source.sql
+  if (count > COUNT_MAX) return source.sql
+  const comparesAlike = [...keys, sortColumn].every(({ type }) => PLAIN_KINDS.has(type.kind))
+  if (!comparesAlike) return source.sql
   const inRow = ({ name }: TypedColumn): string => `__row.${identifier(name)}`
   const value = inRow(sortColumn)
   const extreme = isDescending ? 'max' : 'min'

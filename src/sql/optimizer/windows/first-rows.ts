@@ -2,8 +2,9 @@
  * Top-N per key. A row that is not among the first of its key in its own task is not among the first of all, so tasks
  * drop such rows before the shuffle. The first rows keep their ranks, because all rows before them stay.
  *
+ * Before:
  *   SELECT id FROM t QUALIFY rank() OVER (PARTITION BY k ORDER BY ts) = 3
- *
+ * After:
  *   each task: SELECT id, k, ts FROM t QUALIFY rank() OVER (PARTITION BY k ORDER BY ts) <= 3
  *   by key:    SELECT id FROM those QUALIFY rank() OVER (PARTITION BY k ORDER BY ts) = 3
  */
@@ -34,7 +35,7 @@ import { boundsIn, isRanking } from '../../planner/rank-bounds.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { resolveSelect } from '../resolve-select.ts'
 import { firstRowCandidates } from './first-row-candidates.ts'
-import { computeFirst, keysOf, storedRangesOf } from './window-analysis.ts'
+import { computeFirst, windowKeysOf, storedRangesOf } from './window-analysis.ts'
 
 /** The largest fraction of the rows that a reduction may keep and still pay: before a shuffle, and where none is needed. */
 const KEPT_MAX = { shuffled: 1 / 2, clustered: 1 / 20 } as const
@@ -60,10 +61,11 @@ export const firstRows: OptimizerRule = {
     const source = sliceable(await context.plan(first.rows))
     const keys = first.ranking.partitions.map(key => columnOf(key, source))
     const kept = await keptFraction(source, keys, first.max, context)
+    // A table in the order of its key is ranked where it is stored, so there is no shuffle to shrink.
     if (kept > KEPT_MAX.clustered && storedRangesOf(windowsOf(query)[0]!.partitions, context))
       return undefined
     const weight = weightOfAll(source.inputs)
-    // The only task of a step is never sliced, so its window must fit into memory.
+    // The only task of a step cannot run in slices when it lacks memory, so its window must fit.
     const isReduced = kept <= KEPT_MAX.shuffled && (source.parts > 1 || !exceedsTask(weight, context))
     const buckets = bucketsFor(source.parts, weight, context)
     const relation = await context.runner.exchange(
@@ -74,11 +76,15 @@ export const firstRows: OptimizerRule = {
   },
 }
 
-/** @throws NotDistributable */
+/** Undefined unless the query keeps only the first rows of each key. @throws NotDistributable */
 async function firstRowsOf(given: Select, context: SelectRuleContext): Promise<FirstRows | undefined> {
   const { binder, catalog, functions } = context
-  if (given.qualify === null || functions.isGrouped(given) || !windowsOf(given).every(isRanking))
-    return undefined
+  if (given.qualify === null) return undefined
+  // Its windows rank groups, of which a task has only parts.
+  if (functions.isGrouped(given)) return undefined
+  // Any other window needs the rows that would be dropped.
+  if (!windowsOf(given).every(isRanking)) return undefined
+  // The rule marks its own output as filtered.
   if (tablesIn(given.from_table).every(each => catalog.filtered.has(each.table_name))) return undefined
   const { query, meaningOf } = await resolveSelect(given, context)
   const outer = copied(query)
@@ -87,15 +93,23 @@ async function firstRowsOf(given: Select, context: SelectRuleContext): Promise<F
       partitions.map(meaningOf),
       orders.map(each => meaningOf(each.expression) + directionOf(each)),
     ])
-  const keys = windowsOf(outer).flatMap(keysOf)
-  if (keys.length === 0 || new Set(windowsOf(outer).map(specOf)).size > 1) return undefined
+  const keys = windowsOf(outer).flatMap(windowKeysOf)
+  // `OVER ()` numbers the rows in the order of the files, which a shuffle loses.
+  if (keys.length === 0) return undefined
+  // A ranking with other keys or another order would count the dropped rows.
+  if (new Set(windowsOf(outer).map(specOf)).size > 1) return undefined
   const bounds = (await boundsIn(outer.qualify, context)).filter(({ value }) => isRanking(value))
   const [bound] = bounds.sort((a, b) => a.max - b.max)
+  // QUALIFY puts no upper bound on a ranking.
   if (bound?.value.class !== 'WINDOW') return undefined
   const computed = keys.filter(key => !bareName(key) && !originOf(key, context.analysis.rows))
   const { from_table: from } = await computeFirst({ query: outer, meaningOf }, computed, context)
   const rows = from.type === 'SUBQUERY' ? unfenced(from.subquery.node) : undefined
-  if (rows?.type !== 'SELECT_NODE' || hasBareNull(rows) || !(await binder.binds(outer))) return undefined
+  if (rows?.type !== 'SELECT_NODE') return undefined
+  // An untyped NULL would become an INTEGER in the shuffle.
+  if (hasBareNull(rows)) return undefined
+  // The outer query may have lost a column, which must show before a step runs.
+  if (!(await binder.binds(outer))) return undefined
   checkExchangeable(await binder.describe(rows))
   return { rows, outer, ranking: bound.value, max: bound.max }
 }
@@ -107,7 +121,10 @@ function columnOf(key: Expression, { columns }: Step): TypedColumn {
   return found
 }
 
-/** A scan that keeps its order is not sliced by hash, but any part of the rows may be reduced alone. */
+/**
+ * Lets a task that lacks memory run in slices, by a hash of its rows. A scan that keeps its order has no such hash, but
+ * here any part of the rows may be reduced alone.
+ */
 function sliceable(step: Step): Step {
   const [input, ...others] = step.inputs
   if (input?.isLinear !== true || input.hash !== undefined || others.some(isPartitioned)) return step
@@ -117,6 +134,8 @@ function sliceable(step: Step): Step {
 /**
  * Estimates the fraction of the rows that tasks would keep. It samples keys, since a sample of rows would look unique.
  * Zero where that would cost more than a useless reduction: for joins and text files.
+ *
+ * If every tenth key is sampled, and tasks would keep 2,000 rows of those, then 10 × 2,000 of 100,000 rows stay: 0.2.
  */
 async function keptFraction(
   source: Step,
@@ -149,6 +168,7 @@ async function keptFraction(
   )
 }
 
+/** The step, with the ranking and its bound applied to the rows of each task. */
 async function reduced(
   source: Step,
   { outer, ranking, max }: FirstRows,
@@ -173,7 +193,7 @@ async function reduced(
   }
 }
 
-/** The last step, over the buckets as they are. Where that would overload a task, a query for the other rules. */
+/** The last step, over the buckets as they are, or else a query over them for the other rules. */
 async function overShuffled(
   outer: Select,
   relation: Exchange,
@@ -185,8 +205,11 @@ async function overShuffled(
   catalog.filtered.add(view.name)
   const query = { ...outer, from_table: { ...table(view.name), alias: outer.from_table.alias } }
   const isFew = fitsOneMerge(relation, context)
-  const isPlain = tablesIn(query).length === 1 && !(isFew && binder.callsUdf(query))
-  if (!isPlain || (!isFew && isUneven(relation, context))) return query
+  // The tables of its subqueries must be planned too.
+  if (tablesIn(query).length > 1) return query
+  // One task would make all calls, which the rules for costly udfs may spread.
+  if (isFew && binder.callsUdf(query)) return query
+  if (!isFew && isUneven(relation, context)) return query
   const modifiers = await resultModifiersOf(query, binder)
   const body: Select = { ...query, select_list: [...query.select_list, ...modifiers.hidden], modifiers: [] }
   const step: Step = {
@@ -200,7 +223,10 @@ async function overShuffled(
   return await planModifiers(step, modifiers, context)
 }
 
-/** A key may still be frequent if its rows tie, or if most other keys are unique. */
+/**
+ * A key may still be frequent if its rows tie, or if most other keys are unique. Take 800 MB in 8 buckets, the fullest with
+ * 30 % of the rows. Its excess over the mean is 240 − 100 = 140 MB, which is over half the mean, and worth further steps.
+ */
 function isUneven(relation: Exchange, context: SelectRuleContext): boolean {
   const { cut, rows, columns, bucketRows = [] } = relation
   if (cut.by !== 'hash') return true

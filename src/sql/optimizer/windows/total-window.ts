@@ -1,8 +1,9 @@
 /**
  * Window-to-aggregate conversion, for windows that cover their whole partition.
  *
+ * Before:
  *   SELECT (x - avg(x) OVER ()) / stddev(x) OVER () FROM t WHERE c
- *
+ * After:
  *   WITH totals AS (SELECT avg(x) AS a0, stddev(x) AS a1 FROM t WHERE c)
  *   SELECT (x - (SELECT a0 FROM totals)) / (SELECT a1 FROM totals) FROM t WHERE c
  *
@@ -33,11 +34,13 @@ export const totalWindow: OptimizerRule = {
   async apply(given, context) {
     const { binder, catalog } = context
     const windows = largeWindowsOf(given, context)
-    if (!windows.some(isTotal) || !readsOneTable(given, context.analysis)) return undefined
-    const lead = await leadOf(windows, context)
-    if (lead === undefined) return undefined
+    if (!windows.some(isTotal)) return undefined
+    // FROM is read twice, so `window-over-join` first runs a join once.
+    if (!readsOneTable(given, context.analysis)) return undefined
+    const grouping = await groupingWindowOf(windows, context)
+    if (grouping === undefined) return undefined
     const { query, meaningOf } = await resolveSelect(given, context)
-    const { partitions } = lead
+    const { partitions } = grouping
     const name = catalog.freshName('totals')
     const matches = partitions.map((_, at) => `__key${at} IS NOT DISTINCT FROM key${at}`)
     const where = matches.length === 0 ? '' : ` WHERE ${matches.join(' AND ')}`
@@ -54,6 +57,7 @@ export const totalWindow: OptimizerRule = {
         await expressionOf(binder, `(SELECT ${item.alias} FROM ${name}${where})`, placeholders),
       )
     }
+    // No window has the chosen keys, now that aliases are resolved.
     if (lookups.size === 0) return undefined
     const keys = partitions.map((key, at) => named(key, `__key${at}`))
     const totals: Select = {
@@ -71,18 +75,21 @@ export const totalWindow: OptimizerRule = {
 }
 
 /** Picks the window whose PARTITION BY becomes the GROUP BY. */
-async function leadOf(
+async function groupingWindowOf(
   windows: readonly WindowCall[],
   context: SelectRuleContext,
 ): Promise<WindowCall | undefined> {
   const totals = windows.filter(isTotal)
   const overAll = totals.find(({ partitions }) => partitions.length === 0)
   if (overAll !== undefined) return overAll
-  // Other windows over large partitions are range-partitioned.
+  // Totals that can be merged from ranges of a large partition need no rewrite. The others are holistic, such as a median.
   const holistic = totals.find(each => kindOf(each) === undefined)
-  const keys = holistic && commonKeysOf([holistic], context.analysis)
-  if (keys === undefined || keys.keys.length < holistic!.partitions.length) return undefined
-  return (await skewOf(keys, context)) && holistic
+  if (holistic === undefined) return undefined
+  const common = commonKeysOf([holistic], context.analysis)
+  // Only keys that all come from one table can be sampled.
+  if (common === undefined || common.keys.length < holistic.partitions.length) return undefined
+  // Without a frequent key, a shuffle by hash is even.
+  return (await skewOf(common, context)) && holistic
 }
 
 function aggregateOf(window: WindowCall): FunctionCall {
@@ -101,8 +108,9 @@ function aggregateOf(window: WindowCall): FunctionCall {
 async function withValidQualify(query: Select, binder: Binder): Promise<Select> {
   const { where_clause: where, qualify } = query
   if (qualify === null || windowsOf({ ...query, modifiers: [] }).length > 0) return query
-  const both = where && (await expressionOf(binder, 'w AND CASE WHEN w THEN q END', { w: where, q: qualify }))
-  // A window in ORDER BY sees the rows that QUALIFY drops.
-  if (windowsOf(query).length > 0) throw new NotDistributable('it is ordered by a window')
+  if (windowsOf(query).length > 0)
+    throw new NotDistributable('a window in its ORDER BY must see the rows that QUALIFY drops')
+  const template = 'passes AND CASE WHEN passes THEN qualifies END'
+  const both = where && (await expressionOf(binder, template, { passes: where, qualifies: qualify }))
   return { ...query, where_clause: both ?? qualify, qualify: null }
 }

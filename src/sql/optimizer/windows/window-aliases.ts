@@ -1,8 +1,9 @@
 /**
  * Inlines lateral column aliases, because a table can be partitioned only by expressions over its own columns.
  *
+ * Before:
  *   SELECT month(ts) AS m, sum(x) OVER (PARTITION BY m) AS s, s / 2 FROM t
- *
+ * After:
  *   SELECT month(ts), sum(x) OVER (PARTITION BY month(ts)), sum(x) OVER (PARTITION BY month(ts)) / 2 FROM t
  */
 import { bareName } from '../../parser/nodes.ts'
@@ -20,6 +21,7 @@ export const windowAliases: OptimizerRule = {
     if (largeWindowsOf(query, context).length === 0) return undefined
     const aliases = new Set(query.select_list.map(({ alias }) => folded(alias)))
     const names = ownExpressions(resultsOf(query)).flatMap(each => bareName(each) ?? [])
+    // This cheap test may mistake a column for an alias of the same name, so `usedAliases` decides.
     if (!names.some(name => aliases.has(folded(name)))) return undefined
     const resolved = await resolveSelect(query, context)
     return resolved.usedAliases ? resolved.query : undefined

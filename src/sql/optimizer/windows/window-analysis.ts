@@ -1,3 +1,4 @@
+/** Shared helpers of the window rules: whether a SELECT needs them, and how to move a part into a derived table. */
 import { ScanPlanner } from '../../planner/scan-planner.ts'
 import type { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { nullOnError } from '../../planner/keys/hash-keys.ts'
@@ -19,13 +20,12 @@ import { constant } from '../../parser/nodes.ts'
 import { replaceNode, type Expression, type Select, type WindowCall } from '../../parser/tree.ts'
 import { ifDistributable, NotDistributable } from '../../parser/not-distributable.ts'
 import type { RuleContext, SelectRuleContext } from '../optimizer-rule.ts'
-import { stage } from '../staging.ts'
+import { stageSubtree } from '../staging.ts'
 import { named } from '../trees.ts'
 import type { ResolvedSelect } from '../resolve-select.ts'
 import { forTry } from '../../parser/for-try.ts'
 
-/** Shared helpers of the window rules: whether a SELECT needs them, and how to move a part into a derived table. */
-
+/** Whether the tables are worth further steps that spread their rows over tasks. */
 export function hasLargeInput(context: SelectRuleContext): boolean {
   return isHeavy(weightOfAll(context.analysis.occurrences), context)
 }
@@ -36,7 +36,7 @@ export function largeWindowsOf(query: Select, context: SelectRuleContext): Windo
   return windows.length > 0 && !context.functions.isGrouped(query) && hasLargeInput(context) ? windows : []
 }
 
-/** Whether FROM is a plain scan or already staged, so that materializing it would gain nothing. */
+/** Whether FROM is a plain scan, or a derived table that a rule has made to run first, so that writing it would gain nothing. */
 export function readsOneTable(query: Select, analysis: QueryAnalysis): boolean {
   const isStaged = query.from_table.alias.startsWith('__j') && query.where_clause === null
   return isStaged || scannedBy(query, analysis) !== undefined
@@ -51,24 +51,31 @@ export function isTotal(window: WindowCall): boolean {
 export async function isPartitionableAsIs(query: Select, context: SelectRuleContext): Promise<boolean> {
   const { analysis } = context
   const windows = windowsOf(query)
-  const othersAreSmall = (cut: readonly string[]): boolean =>
+  const othersAreSmall = (partitioned: readonly string[]): boolean =>
     readsOneTable(query, analysis) ||
-    analysis.occurrences.every(each => cut.includes(each.name) || !context.isLarge(each))
+    analysis.occurrences.every(each => partitioned.includes(each.name) || !context.isLarge(each))
+  // Ranges of the sort key balance any partitions, but serve only some kinds of windows.
   const spec = sharedSpecOf(windows)
   const ranged = await ifDistributable(
     async () => spec && (await rangeKeysOf(spec, query, analysis, context)),
   )
   if (ranged !== undefined && othersAreSmall([ranged.driving.name])) return true
   const common = commonKeysOf(windows, analysis)
-  if (common === undefined || (common.keys.some(isComputed) && !readsOneTable(query, analysis))) return false
+  // Otherwise the windows need a PARTITION BY key that they all share.
+  if (common === undefined) return false
+  // A shuffle would compute the key before the join, and a cast might fail for a row that the join drops.
+  if (common.keys.some(isComputed) && !readsOneTable(query, analysis)) return false
   const onDisk = storedRangesOf(
     common.keys.map(({ key }) => key),
     context,
   )
   if (!othersAreSmall(onDisk?.partitioned ?? [common.driving.name])) return false
+  // No shuffle is needed.
+  if (onDisk !== undefined) return true
+  // Such a window needs its whole partition in one task under any plan, so no rule could remove the skew.
   const needsCommonPartition = (window: WindowCall): boolean =>
     kindOf(window) === undefined && !isTotal(window) && window.partitions.length === common.keys.length
-  if (onDisk !== undefined || windows.some(needsCommonPartition)) return true
+  if (windows.some(needsCommonPartition)) return true
   return (await skewOf(common, context)) === undefined
 }
 
@@ -84,11 +91,11 @@ export function storedRangesOf(keys: readonly Expression[], context: SelectRuleC
 }
 
 /** PARTITION BY, then ORDER BY. */
-export function keysOf({ partitions, orders }: WindowCall): Expression[] {
+export function windowKeysOf({ partitions, orders }: WindowCall): Expression[] {
   return [...partitions, ...orders.map(each => each.expression)]
 }
 
-/** Returns a sample of the keys if they are skewed. */
+/** Returns a sample of the keys if one is so frequent that its task would be overloaded. They all come from the table `driving`. */
 export async function skewOf(
   { driving, keys }: { driving: TableOccurrence; keys: readonly { own: Expression }[] },
   context: SelectRuleContext,
@@ -107,6 +114,12 @@ export async function skewOf(
 
 /**
  * Mutates the tree: its FROM and WHERE run first, in a derived table that also computes these of its expressions.
+ *
+ * Before:
+ *   SELECT f(a), f(a) + b FROM t WHERE c
+ * After:
+ *   SELECT q, q + b FROM (SELECT f(a) AS q, b FROM t WHERE c)
+ *
  * @throws NotDistributable
  */
 export async function computeFirst(
@@ -114,12 +127,15 @@ export async function computeFirst(
   expressions: readonly Expression[],
   context: RuleContext,
 ): Promise<Select> {
-  const twins = [...Map.groupBy(expressions, meaningOf).values()]
-  for (const [, ...others] of twins)
+  const equalExpressions = [...Map.groupBy(expressions, meaningOf).values()]
+  // A constant holds the place of each repetition, so that its columns are not passed on.
+  for (const [, ...others] of equalExpressions)
     for (const each of others) replaceNode(each, named(constant(0), each.alias))
-  await stage(query, query.from_table, context, { computed: twins.map(([first]) => first!) })
-  if (query.where_clause !== null) throw new NotDistributable('its WHERE does not stand on its own')
-  for (const [first, ...others] of twins)
+  await stageSubtree(query, query.from_table, context, {
+    computed: equalExpressions.map(([first]) => first!),
+  })
+  if (query.where_clause !== null) throw new NotDistributable('a condition of its WHERE cannot run first')
+  for (const [first, ...others] of equalExpressions)
     for (const each of others) replaceNode(each, named(first!, each.alias))
   return query
 }

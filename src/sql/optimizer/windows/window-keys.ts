@@ -1,8 +1,9 @@
 /**
  * Pre-projects window keys with lambdas, method calls, fields or subqueries as columns, and eliminates constant keys.
  *
+ * Before:
  *   SELECT rank() OVER (PARTITION BY mail.lower(), 1 ORDER BY ts) FROM t
- *
+ * After:
  *   SELECT rank() OVER (PARTITION BY k ORDER BY ts) FROM (SELECT mail.lower() AS k, ts FROM t)
  */
 import { QueryAnalysis } from '../../planner/query-analysis.ts'
@@ -14,7 +15,7 @@ import type { OptimizerRule } from '../optimizer-rule.ts'
 import {
   computeFirst,
   isPartitionableAsIs,
-  keysOf,
+  windowKeysOf,
   largeWindowsOf,
   readsOneTable,
 } from './window-analysis.ts'
@@ -26,26 +27,30 @@ export const windowKeys: OptimizerRule = {
   stage: 'select',
   async apply(given, context) {
     const windows = largeWindowsOf(given, context)
-    if (windows.length === 0 || !readsOneTable(given, context.analysis)) return undefined
+    if (windows.length === 0) return undefined
+    // `window-over-join` runs a join first.
+    if (!readsOneTable(given, context.analysis)) return undefined
     const hasConstant = windows.some(
-      window => keysOf(withoutConstants(window)).length < keysOf(window).length,
+      window => windowKeysOf(withoutConstants(window)).length < windowKeysOf(window).length,
     )
     if (!hasConstant && complexKeysOf(windows, context.analysis).length === 0) return undefined
     if (await isPartitionableAsIs(given, context)) return undefined
     const resolved = await resolveSelect(given, context)
     const { query } = resolved
     for (const window of windowsOf(query)) Object.assign(window, withoutConstants(window))
-    const odd = complexKeysOf(windowsOf(query), new QueryAnalysis(query, context))
-    if (odd.length > 0) return await computeFirst(resolved, odd, context)
+    const complexKeys = complexKeysOf(windowsOf(query), new QueryAnalysis(query, context))
+    if (complexKeys.length > 0) return await computeFirst(resolved, complexKeys, context)
     return hasConstant ? query : undefined
   },
 }
 
+/** The keys that the planner cannot restate over a table's columns, and so cannot partition by. */
 function complexKeysOf(windows: readonly WindowCall[], { rows }: QueryAnalysis): Expression[] {
-  const isComputed = (key: Expression): boolean => nameParts(key).at(-1)?.startsWith('__q') === true
+  // The rule's own output names its keys so.
+  const isProjected = (key: Expression): boolean => nameParts(key).at(-1)?.startsWith('__q') === true
   return windows
-    .flatMap(keysOf)
-    .filter(key => !isConstant(key) && !isComputed(key) && overOneTable(key, rows) === undefined)
+    .flatMap(windowKeysOf)
+    .filter(key => !isConstant(key) && !isProjected(key) && overOneTable(key, rows) === undefined)
 }
 
 function withoutConstants(window: WindowCall): WindowCall {

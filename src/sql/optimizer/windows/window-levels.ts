@@ -2,8 +2,9 @@
  * Window stacking: evaluates windows with different specifications in nested SELECTs, each with its own partitioning.
  * QUALIFY stays outermost, or it would filter the input of the later windows.
  *
+ * Before:
  *   SELECT sum(x) OVER (PARTITION BY a), sum(x) OVER (PARTITION BY b) FROM t
- *
+ * After:
  *   SELECT w, sum(x) OVER (PARTITION BY b) FROM (SELECT x, b, sum(x) OVER (PARTITION BY a) AS w FROM t)
  */
 import { sharedSpecOf } from '../../planner/windows/window-frames.ts'
@@ -17,7 +18,9 @@ export const windowLevels: OptimizerRule = {
   name: 'window-levels',
   stage: 'select',
   async apply(query, context) {
-    if (largeWindowsOf(query, context).length < 2 || !readsOneTable(query, context.analysis)) return undefined
+    if (largeWindowsOf(query, context).length < 2) return undefined
+    // `window-over-join` runs a join first.
+    if (!readsOneTable(query, context.analysis)) return undefined
     if (await isPartitionableAsIs(query, context)) return undefined
     const resolved = await resolveSelect(query, context)
     const first = firstLevelOf(resolved)
@@ -25,18 +28,23 @@ export const windowLevels: OptimizerRule = {
   },
 }
 
-/** A proper subset of the windows. Keyless ones come first, because they depend on file order. */
+/**
+ * The windows to evaluate first. Keyless ones come first, because they depend on file order. Otherwise they are windows that
+ * can share a partitioning with the one that has the fewest keys. They are never all, or the rule would match its own output.
+ */
 function firstLevelOf({ query, meaningOf }: ResolvedSelect): Expression[] | undefined {
-  const keysOf = ({ partitions }: WindowCall): Set<string> => new Set(partitions.map(meaningOf))
-  const isKeyless = (window: WindowCall): boolean => keysOf(window).size === 0 && window.orders.length === 0
-  const windows = windowsOf(query).sort((a, b) => keysOf(a).size - keysOf(b).size)
-  const keys = keysOf(windows[0]!)
-  const having = windows.filter(each => [...keys].every(key => keysOf(each).has(key)))
-  const finer = keys.size === 0 ? [] : having
-  const alike = having.filter(each => keysOf(each).size === keys.size)
-  const ranged: WindowCall[] = []
-  for (const each of alike) if (sharedSpecOf([...ranged, each]) !== undefined) ranged.push(each)
+  const partitionKeysOf = ({ partitions }: WindowCall): Set<string> => new Set(partitions.map(meaningOf))
+  const isKeyless = (window: WindowCall): boolean =>
+    partitionKeysOf(window).size === 0 && window.orders.length === 0
+  const windows = windowsOf(query).sort((a, b) => partitionKeysOf(a).size - partitionKeysOf(b).size)
+  const keys = partitionKeysOf(windows[0]!)
+  const withAllKeys = windows.filter(each => [...keys].every(key => partitionKeysOf(each).has(key)))
+  const hashedTogether = keys.size === 0 ? [] : withAllKeys
+  const withSameKeys = withAllKeys.filter(each => partitionKeysOf(each).size === keys.size)
+  const rangedTogether: WindowCall[] = []
+  for (const each of withSameKeys)
+    if (sharedSpecOf([...rangedTogether, each]) !== undefined) rangedTogether.push(each)
   const keyless = windows.filter(isKeyless)
-  const levels = keyless.length > 0 ? [keyless] : [finer, alike, ranged]
+  const levels = keyless.length > 0 ? [keyless] : [hashedTogether, withSameKeys, rangedTogether]
   return levels.find(some => some.length > 0 && some.length < windows.length)
 }

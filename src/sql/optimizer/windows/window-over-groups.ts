@@ -1,8 +1,9 @@
 /**
  * Separates aggregation from the windows above it, so that each is partitioned by its own keys.
  *
+ * Before:
  *   SELECT a, b, rank() OVER (PARTITION BY a ORDER BY sum(x)) FROM t GROUP BY a, b
- *
+ * After:
  *   SELECT g0, g1, rank() OVER (PARTITION BY g0 ORDER BY g2)
  *   FROM (SELECT a AS g0, b AS g1, sum(x) AS g2 FROM t GROUP BY a, b)
  */
@@ -23,6 +24,7 @@ export const windowOverGroups: OptimizerRule = {
       return undefined
     const resolved = await resolveSelect(given, context)
     const { query } = resolved
+    // Without keys there is one group, and nothing to partition.
     if (query.group_expressions.length === 0) return undefined
     const alias = catalog.freshName('j')
     const passed = new Map<string, Expression>()

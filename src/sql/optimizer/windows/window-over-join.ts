@@ -2,8 +2,9 @@
  * Materializes a join below windows, so that each is partitioned by its own keys. The same applies to subqueries in
  * WHERE, and to keys that a derived table computes.
  *
+ * Before:
  *   SELECT id, rank() OVER (PARTITION BY country ORDER BY ts) FROM events JOIN users USING (user_id)
- *
+ * After:
  *   SELECT id, rank() OVER (PARTITION BY country ORDER BY ts)
  *   FROM (SELECT id, country, ts FROM events JOIN users USING (user_id))
  */
@@ -15,8 +16,9 @@ export const windowOverJoin: OptimizerRule = {
   name: 'window-over-join',
   stage: 'select',
   async apply(query, context) {
-    if (largeWindowsOf(query, context).length === 0 || readsOneTable(query, context.analysis))
-      return undefined
+    if (largeWindowsOf(query, context).length === 0) return undefined
+    // There is no join, or this is the rule's own output.
+    if (readsOneTable(query, context.analysis)) return undefined
     if (await isPartitionableAsIs(query, context)) return undefined
     return await computeFirst(await resolveSelect(query, context), [], context)
   },
