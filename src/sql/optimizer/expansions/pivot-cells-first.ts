@@ -57,7 +57,7 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
     return call
   })
   const columns = withUniqueNames(await binder.describe(select([star()], pivot)))
-  // An empty text becomes such a column, which the SQL of a later step could not name.
+  // The SQL of the later steps refers to each column by its name.
   if (columns.some(({ name }) => name === '')) throw new NotDistributable('a column of its PIVOT has no name')
   const unnamed = await binder.describe(select([star()], { ...pivot, column_name_alias: [] }))
   // The output has the groups first, and then a column for each aggregate and combination of values.

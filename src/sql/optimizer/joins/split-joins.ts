@@ -52,7 +52,7 @@ export const splitJoins: OptimizerRule = {
     const estimate = await estimatePartitioning(context.analysis, context)
     // One key suffices unless a large table would be broadcast.
     if (estimate === undefined || estimate.broadcast.length === 0) return undefined
-    // Such a key belongs to no table, like a column of `unnest`.
+    // An unknown key belongs to no table, like a column of `unnest`.
     const hasUnknownKey = estimate.large.some(each => graph.neighboursOf(each).includes(undefined))
     // A table without any key is broadcast in every order of the joins.
     if (!hasUnknownKey && !estimate.broadcast.some(each => graph.isKeyed(each))) return undefined
