@@ -53,7 +53,6 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
     const [call, other] = functions.aggregatesIn(each)
     if (call === undefined || other !== undefined)
       throw new NotDistributable('a cell of its PIVOT is not made of exactly one aggregate')
-    if (call.filter) throw new NotDistributable('its PIVOT has a FILTER')
     return call
   })
   const columns = withUniqueNames(await binder.describe(select([star()], pivot)))

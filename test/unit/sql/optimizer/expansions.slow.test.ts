@@ -40,6 +40,10 @@ test.for([
     `from (select site, kind, n from m) pivot (avg(n) for site in (0, 1 as one, 99) kind in ('a'))`,
   ],
   [
+    /pivot-cells-first/,
+    `pivot (select site, kind, n from m) on kind using count(*) filter (n > 0 and site = 1) as c, sum(n) filter (n < 9) as s group by site`,
+  ],
+  [
     /in place \(3 tasks\): partial groups of m/,
     `select name, sum(value) from (unpivot m on n, site) group by 1`,
   ],
