@@ -44,7 +44,8 @@ export async function saveToS3(
     for await (const { rows } of partials(environment.runner, plan, run))
       for (const row of rows) objects.push(row as StagedObject)
     isCommitting = true
-    warnUnless(await commitOutput(output, objects, { signal }))
+    const { uploadsMayRemain } = await commitOutput(output, objects, { signal })
+    warnUnless(!uploadsMayRemain)
   } catch (error) {
     if (hasCode(error, 'ALREADY_EXISTS')) await discardStaged(output, objects)
     else {

@@ -18,11 +18,6 @@ import { isFolderMarker, namesInS3 } from './s3-matches.ts'
 import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
 
 /**
- * A dataset is saved in two phases. Tasks upload objects without completing them. The commit completes those of the accepted
- * attempts, aborts the others, and writes `_SUCCESS`.
- */
-
-/**
  * A save to S3, which has two phases. Tasks upload objects without completing them, so nothing is visible yet. The
  * commit completes those of the accepted attempts, aborts the others, and writes `_SUCCESS` last.
  */
@@ -47,7 +42,7 @@ interface BucketFolder {
   prefix: string
 }
 
-function placeOf(client: S3Client, path: string, options: AbortOptions): BucketFolder {
+function folderAt(client: S3Client, path: string, options: AbortOptions): BucketFolder {
   const { bucket, key } = bucketOf(client, path, options)
   return { bucket, prefix: key.replace(/(?<=[^/])$/, '/') }
 }
@@ -64,7 +59,7 @@ export async function newOutput(
 ): Promise<S3Output> {
   const { path, mode } = terms
   const client = await clientFor(path)
-  const { bucket, prefix } = placeOf(client, path, options)
+  const { bucket, prefix } = folderAt(client, path, options)
   if (mode === 'overwrite' && prefix === '')
     throw invalidPath(path, 'a save does not overwrite a whole bucket')
   // The commit needs this permission, so it fails now and not after the job.
@@ -78,16 +73,16 @@ export async function withCredentials(output: S3Output, options: AbortOptions): 
 
 /** As `FileResolver.checkOutput`. @throws REMOTE_FILE if an unfinished save claims a path that must be new */
 export async function checkS3Output(path: string, { append, signal }: CheckOptions): Promise<void> {
-  const place = placeOf(await clientFor(path), path, { signal })
-  if (append === undefined) await awaitClaims(place.bucket, place.prefix, { signal })
-  const listed = await objectsAt(place, REMOTE.listedPerPage)
-  const objects = listed.filter(({ key }) => !key.startsWith(place.prefix + CLAIM))
+  const folder = folderAt(await clientFor(path), path, { signal })
+  if (append === undefined) await awaitClaims(folder.bucket, folder.prefix, { signal })
+  const listed = await objectsAt(folder, REMOTE.listedPerPage)
+  const objects = listed.filter(({ key }) => !key.startsWith(folder.prefix + CLAIM))
   if (objects.length === 0) return
   if (append === undefined) throw exists(path)
-  if (!objects[0]!.key.startsWith(place.prefix))
+  if (!objects[0]!.key.startsWith(folder.prefix))
     throw new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is an object, not a directory`)
   const first = objects
-    .map(({ key }) => key.slice(place.prefix.length))
+    .map(({ key }) => key.slice(folder.prefix.length))
     .find(name => !name.split('/').some(isHidden))
   if (first !== undefined) checkAppend(path, first, append)
 }
@@ -95,9 +90,9 @@ export async function checkS3Output(path: string, { append, signal }: CheckOptio
 /** @throws as `checkSparesTables` does */
 export async function checkS3SparesTables(save: PlannedSave, options: AbortOptions): Promise<void> {
   const client = await clientFor(save.path)
-  const place = placeOf(client, save.path, options)
+  const folder = folderAt(client, save.path, options)
   // `newOutput` refuses to overwrite a whole bucket.
-  const replaced = save.mode === 'overwrite' && place.prefix !== '' ? await objectsAt(place) : []
+  const replaced = save.mode === 'overwrite' && folder.prefix !== '' ? await objectsAt(folder) : []
   await checkSparesTables(save, targetOf(client, replaced), options)
 }
 
@@ -115,7 +110,7 @@ export async function stagePartition(
   chunks: AsyncIterable<Iterable<SinkChunk>>,
   options: AbortOptions,
 ): Promise<StagedObject[]> {
-  const { bucket, prefix } = placeOf(S3Client.of(access), path, options)
+  const { bucket, prefix } = folderAt(S3Client.of(access), path, options)
   async function* sinkChunks(): AsyncGenerator<SinkChunk, void> {
     if (!isNamed) yield { file: partName(partition, ending) }
     for await (const chunk of chunks) yield* chunk
@@ -123,69 +118,127 @@ export async function stagePartition(
   return await stageObjects(bucket, prefix, sinkChunks(), `${id}/${randomUUID()}`)
 }
 
+/** What a commit leaves behind, apart from its objects. */
+export interface CommitLeftovers {
+  /** The unfinished uploads of other attempts could not all be listed and aborted. */
+  uploadsMayRemain: boolean
+}
+
+interface Commit {
+  output: S3Output
+  /** The uploads of the accepted attempts. */
+  staged: readonly StagedObject[]
+  client: S3Client
+  folder: BucketFolder
+  options: AbortOptions
+}
+
 /**
  * Idempotent, so it can be retried after a crash at any point.
- * @returns false if the uploads of other attempts could not be listed
  * @throws ALREADY_EXISTS, REMOTE_FILE; PLAN_INVALID before any change
  */
 export async function commitOutput(
   output: S3Output,
   staged: readonly StagedObject[],
   options: AbortOptions,
-): Promise<boolean> {
-  const { path, access, id, mode } = output
-  const client = S3Client.of(access)
-  const place = placeOf(client, path, options)
-  const { bucket, prefix } = place
+): Promise<CommitLeftovers> {
+  const client = S3Client.of(output.access)
+  const folder = folderAt(client, output.path, options)
   const names = new FileNames()
-  for (const { key } of staged) names.add(key.slice(prefix.length))
-  const isOurs = async (key: string): Promise<boolean> =>
-    (await bucket.head(key))?.writer?.startsWith(id) === true
-  const marker = prefix + SUCCESS_NAME
-  if (await isOurs(marker)) return await sweep(output, staged)
-  const keys = new Set(staged.map(({ key }) => key))
-  const overwritten = mode === 'overwrite' ? await objectsAt(place) : undefined
-  // After a crash, a save that copies a table's files would find its own.
-  const isCopy = staged.some(({ key }) => tableOfMetadata(bucket.pathOf(key)) !== undefined)
-  if (output.sparesTables === true && !isCopy)
-    await checkSparesTables(output, targetOf(client, overwritten ?? []), options)
-  const isClaiming = mode === 'errorIfExists' || mode === 'ignore'
-  const isRefused = isClaiming && !(await claim(bucket, prefix, id, options))
-  if (isRefused) {
+  for (const { key } of staged) names.add(key.slice(folder.prefix.length))
+  const isCommitted = await isWrittenBy(output.id, folder.bucket, folder.prefix + SUCCESS_NAME)
+  if (isCommitted) return { uploadsMayRemain: !(await sweep(output, staged)) }
+  const commit = { output, staged, client, folder, options }
+  if (output.mode === 'overwrite') return await commitOverwrite(commit)
+  if (output.mode === 'append') return await commitAppend(commit)
+  return await commitNewFolder(commit)
+}
+
+async function commitOverwrite(commit: Commit): Promise<CommitLeftovers> {
+  const present = await objectsAt(commit.folder)
+  await refuseHarmToTables(commit, present)
+  return await publish(commit, present)
+}
+
+async function commitAppend(commit: Commit): Promise<CommitLeftovers> {
+  const { output, staged, folder } = commit
+  await refuseHarmToTables(commit, [])
+  // The names of appended part files are unique. Those that the user chooses may be taken.
+  if (output.ending === undefined) {
+    const keys = new Set(staged.map(({ key }) => key))
+    const namesakes = (await objectsAt(folder)).filter(({ key }) => keys.has(key))
+    await mapRequests(namesakes, async ({ key }) => {
+      if (!(await isWrittenBy(output.id, folder.bucket, key))) throw exists(folder.bucket.pathOf(key))
+    })
+  }
+  return await publish(commit, [])
+}
+
+/** For the modes `errorIfExists` and `ignore`. A claim, which is a hidden object, keeps out other saves to the folder. */
+async function commitNewFolder(commit: Commit): Promise<CommitLeftovers> {
+  const { output, staged, folder, options } = commit
+  const { path, id } = output
+  const { bucket, prefix } = folder
+  await refuseHarmToTables(commit, [])
+  const hasClaim = await claim(bucket, prefix, id, options)
+  if (!hasClaim) {
     await release(bucket, prefix, id)
     await awaitClaims(bucket, prefix, options)
   }
-  // The names of appended part files are unique.
-  const listed =
-    mode === 'append' && output.ending !== undefined ? [] : (overwritten ?? (await objectsAt(place)))
-  const found = listed.filter(({ key }) => !isClaiming || !key.startsWith(prefix + CLAIM))
-  const inTheWay = mode === 'overwrite' ? [] : found.filter(({ key }) => mode !== 'append' || keys.has(key))
+  const present = (await objectsAt(folder)).filter(({ key }) => !key.startsWith(prefix + CLAIM))
   try {
-    await mapRequests(inTheWay, async ({ key }) => {
-      if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
+    // An earlier try of this commit may have completed some.
+    await mapRequests(present, async ({ key }) => {
+      if (!(await isWrittenBy(id, bucket, key))) throw exists(path)
     })
   } catch (error) {
-    if (!isClaiming || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    if (!hasCode(error, 'ALREADY_EXISTS')) throw error
     await release(bucket, prefix, id)
-    if (mode !== 'ignore') throw error
+    if (output.mode !== 'ignore') throw error
     await discardStaged(output, staged)
-    return true
+    return { uploadsMayRemain: false }
   }
-  if (isRefused)
+  if (!hasClaim)
     throw remoteFailure(path, 'nothing was saved: a competing save has failed, or an object has this name')
+  const leftovers = await publish(commit, present)
+  await release(bucket, prefix, id)
+  return leftovers
+}
+
+/** @param replaced The objects that the commit would delete. @throws PLAN_INVALID */
+async function refuseHarmToTables(
+  { output, staged, client, folder, options }: Commit,
+  replaced: readonly S3Object[],
+): Promise<void> {
+  // After a crash, a save that copies a table's files would find its own.
+  const isCopy = staged.some(({ key }) => tableOfMetadata(folder.bucket.pathOf(key)) !== undefined)
+  if (output.sparesTables === true && !isCopy)
+    await checkSparesTables(output, targetOf(client, replaced), options)
+}
+
+/** Makes the staged objects visible. @param replaced These are deleted, unless a staged object takes their key. */
+async function publish(
+  { output, staged, folder: { bucket, prefix } }: Commit,
+  replaced: readonly S3Object[],
+): Promise<CommitLeftovers> {
+  const marker = prefix + SUCCESS_NAME
   await bucket.delete(marker)
   await mapRequests(staged, object => bucket.completeUpload(object, object.tags, object.writer))
-  const replaced = mode === 'append' ? [] : found.filter(({ key }) => !keys.has(key))
-  await mapRequests(replaced, ({ key }) => bucket.delete(key))
+  const keys = new Set(staged.map(({ key }) => key))
+  const obsolete = replaced.filter(({ key }) => !keys.has(key))
+  await mapRequests(obsolete, ({ key }) => bucket.delete(key))
   const isSwept = await sweep(output, staged)
-  await bucket.putEmpty(marker, id)
-  if (isClaiming) await release(bucket, prefix, id)
-  return isSwept
+  await bucket.putEmpty(marker, output.id)
+  return { uploadsMayRemain: !isSwept }
+}
+
+async function isWrittenBy(saveId: string, bucket: Bucket, key: string): Promise<boolean> {
+  return (await bucket.head(key))?.writer?.startsWith(saveId) === true
 }
 
 /** After a refused commit. It leaves other uploads alone, because they may be those of the save that came first. */
 export async function discardStaged({ path, access }: S3Output, staged: readonly Upload[]): Promise<void> {
-  await abortUploads(placeOf(S3Client.of(access), path, {}).bucket, staged)
+  await abortUploads(folderAt(S3Client.of(access), path, {}).bucket, staged)
 }
 
 /** After a failed job. It never rejects. @returns false when uploads may remain */
@@ -208,9 +261,9 @@ export async function revertCommit(
   if (mode === 'overwrite') return false
   try {
     using signal = withDeadline('deleting objects', REMOTE.abortTimeoutMs)
-    const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    const { bucket, prefix } = folderAt(S3Client.of(access), path, { signal })
     const remove = async ({ key }: { key: string }): Promise<void> => {
-      if ((await bucket.head(key))?.writer?.startsWith(id) === true) await bucket.delete(key)
+      if (await isWrittenBy(id, bucket, key)) await bucket.delete(key)
     }
     await remove({ key: prefix + SUCCESS_NAME })
     await mapRequests(staged, remove)
@@ -236,7 +289,7 @@ async function sweep(
       : /(?:^|\/)part-\d+([^/]*)$/.exec(key)?.[1] === ending
   try {
     using signal = withDeadline('aborting uploads', REMOTE.abortTimeoutMs)
-    const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    const { bucket, prefix } = folderAt(S3Client.of(access), path, { signal })
     // A save that claims the path is about to complete uploads with the same names.
     if (hasFailed && mode !== 'append' && (await claimsOn(bucket, prefix)).some(key => !key.endsWith(id)))
       return false
@@ -251,9 +304,9 @@ async function sweep(
 async function objectsAt({ bucket, prefix }: BucketFolder, limit = Infinity): Promise<S3Object[]> {
   const { objects } = await bucket.list(prefix, { limit })
   // A policy may allow only what is below the prefix.
-  const own = prefix === '' ? undefined : await bucket.head(prefix.slice(0, -1)).catch(() => undefined)
+  const namesake = prefix === '' ? undefined : await bucket.head(prefix.slice(0, -1)).catch(() => undefined)
   return [
-    ...(own !== undefined && own.sizeBytes > 0 ? [own] : []),
+    ...(namesake !== undefined && namesake.sizeBytes > 0 ? [namesake] : []),
     ...objects.filter(each => !isFolderMarker(each)),
   ]
 }

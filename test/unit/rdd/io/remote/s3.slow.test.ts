@@ -506,7 +506,7 @@ describe.runIf(hasS3)('S3', () => {
         path: string,
         id: string,
         mode: SaveMode = 'errorIfExists',
-      ): Promise<() => Promise<boolean>> {
+      ): Promise<() => Promise<unknown>> {
         const output = { ...(await newOutput({ path, mode, isNamed: true }, {})), id }
         const staged = await stagePartition(output, 0, Readable.from([[{ file: id }]]), {})
         return () => commitOutput(output, staged, {})
