@@ -10,6 +10,16 @@ import {
 } from './lineage.ts'
 import { usersOf } from './plan-functions.ts'
 
+/**
+ * Rows that are read twice may be replaced by encoded copies, unless a reader could tell the difference. The *use* of rows is
+ * the most that any reader can notice of them:
+ *
+ *   values      rows.collect()                         only what an encoding keeps
+ *   objects     rows.map(row => row.id)                also the state of each object, such as being frozen
+ *   identities  rows.filter(row => seen.has(row))      also whether two objects are the same one
+ *               rows.mapPartitions(all => new Set(all))
+ */
+
 /** Whether a function can reach other objects than its arguments. */
 export type CapturesObjects = (fn: UserFunction) => boolean
 
@@ -26,7 +36,7 @@ const ROW_BY_ROW: ReadonlySet<string> = new Set([
   'uniqueIds',
 ])
 
-/** How much of each lineage's rows the operators after it can notice, up to their next shuffle. */
+/** The use of each lineage's rows by the operators after it, up to their next shuffle. */
 export class RowUses {
   readonly #uses = new WeakMap<Lineage, RowUse>()
 
@@ -37,9 +47,10 @@ export class RowUses {
   /** Adds the readers among the ancestors of `target`, and the action on it. */
   add(target: Lineage, action: LineageAction | undefined, capturesObjects: CapturesObjects): void {
     if (action !== undefined && 'fn' in action) {
-      const users = usersOf(action.fn).map(({ fn }) => fn)
-      const isComparing = action.kind !== 'forEach' || users.some(capturesObjects)
-      if (users.length > 0) this.#raise(target, isComparing ? 'identities' : 'objects')
+      const userFunctions = usersOf(action.fn).map(({ fn }) => fn)
+      // Only forEach is known to get one row at a time: reduce, for example, gets two.
+      const mayCompare = action.kind !== 'forEach' || userFunctions.some(capturesObjects)
+      if (userFunctions.length > 0) this.#raise(target, mayCompare ? 'identities' : 'objects')
     }
     for (const reader of ancestry(target).reverse()) {
       const use = useOfInput(reader, this.of(reader), capturesObjects)
@@ -52,13 +63,14 @@ export class RowUses {
   }
 }
 
-/** @param later The use of the reader's own rows, which may contain those of its input. */
-function useOfInput(reader: Lineage, later: RowUse, capturesObjects: CapturesObjects): RowUse {
-  const users = functionsOf(reader).flatMap(usersOf)
+/** @param useOfOutput The use of the reader's own rows, which may contain those of its input. */
+function useOfInput(reader: Lineage, useOfOutput: RowUse, capturesObjects: CapturesObjects): RowUse {
+  const userFunctions = functionsOf(reader).flatMap(usersOf)
+  // A shuffle encodes the rows, so its own readers notice nothing more of the originals.
   const shuffles = reader.op === 'combine' || reader.op === 'cogroup'
-  if (users.length === 0 && (shuffles || later === 'values')) return 'values'
-  if (later === 'identities' && !shuffles) return later
-  return gathersRows(reader) || users.some(({ fn }) => capturesObjects(fn)) ? 'identities' : 'objects'
+  if (userFunctions.length === 0 && (shuffles || useOfOutput === 'values')) return 'values'
+  if (useOfOutput === 'identities' && !shuffles) return useOfOutput
+  return gathersRows(reader) || userFunctions.some(({ fn }) => capturesObjects(fn)) ? 'identities' : 'objects'
 }
 
 /** Whether its functions, or later ones, may get several rows at once. */

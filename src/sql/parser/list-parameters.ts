@@ -8,68 +8,50 @@ import { inBindOrder, typeIn } from './type-probe.ts'
 /** DuckDB searches a list anew for each row. In WHERE, a longer one becomes a subquery, which it hashes. */
 const SEARCHED_MAX = 10_000
 
+/** How texts are converted to the type that they are compared with. */
 interface TextRules {
-  /** The type in which to compare a value of the type `own` with these texts. */
-  typeFor(texts: string[], value: Expression, own: DataType): Promise<DataType>
+  /** The type in which to compare `value` with these texts. */
+  typeFor(texts: string[], value: Expression, valueType: DataType): Promise<DataType>
   /** A text with the checks that it needs before a cast to this type. */
   checked(text: Expression, to: DataType): Promise<Expression>
 }
 
-/**
- * Makes `x IN $list` and `x = ANY($list)` convert text as `x = $value` does, and hashes long lists.
- *
- *   day IN $texts  →  day IN $texts::DATE[]
- *   id IN $many    →  id IN (SELECT unnest(list_distinct($many)))
- */
+/** The parts of `value IN $list` or `value = ANY($list)`. */
+interface Membership {
+  value: Expression
+  list: Expression
+  /** What the parameter is bound to. */
+  items: readonly unknown[]
+}
+
+/** Makes `value IN $list` and `value = ANY($list)` convert text as `value = $item` does, and hashes long lists. */
 export async function rewriteListParameters(
   query: Query,
-  values: ReadonlyMap<string, unknown>,
+  parameters: ReadonlyMap<string, unknown>,
   binder: Binder,
   rules: TextRules,
 ): Promise<void> {
-  if (!values.values().some(Array.isArray)) return
-  // A query that binds needs no conversion, and is spared the probes.
+  if (!parameters.values().some(Array.isArray)) return
+  // A query that binds needs no conversion, so DuckDB is not asked for the types of its operands.
   const isMistyped = (await binder.failureOf(query)) !== undefined
-  const withValue = async (sql: string, x: Expression): Promise<Expression> =>
-    withColumns(await binder.expression(sql), { x })
   for (const [test, scope] of inBindOrder(query, query)) {
     if (!isExpression(test)) continue
-    const [list, x] = operandsOf(test)
-    const items = list && values.get(parameterOf(list))
-    if (!list || !x || !Array.isArray(items)) continue
-    const texts = items.filter(item => typeof item === 'string')
-    const hasText = texts.length > 0
-    const own = isMistyped ? await typeIn(query, x, binder) : undefined
-    if (own !== undefined && hasText !== (own.kind === 'text')) {
-      // The side with text takes the type of the other.
-      const text = hasText ? list : x
-      const type = hasText ? await rules.typeFor(texts, x, own) : itemOf(await typeIn(query, list, binder))
-      if (type !== undefined && type.kind !== 'null' && type.kind !== 'enum') {
-        const target = sqlName(hasText ? { kind: 'list', item: type } : type)
-        const checked = hasText ? text : await rules.checked(x, type)
-        replaceNode(text, await withValue(`x::${target}`, checked))
-        // A search would round the list to the places of a long decimal.
-        if (own.kind === 'decimal' && type !== own) replaceNode(x, await withValue(`x::${sqlName(type)}`, x))
-      }
-    }
-    // Like the search, list_distinct ignores the NULLs of the list.
-    if (items.length > SEARCHED_MAX && test.class === 'FUNCTION' && takesSubquery(scope, test))
-      replaceNode(
-        test,
-        withColumns(await binder.expression('x IN (SELECT unnest(list_distinct(items)))'), {
-          x,
-          items: list,
-        }),
-      )
+    const membership = asMembership(test, parameters)
+    if (membership === undefined) continue
+    if (isMistyped) await castTextSide(membership, query, binder, rules)
+    if (membership.items.length > SEARCHED_MAX && mayBecomeSubquery(test, scope))
+      await hashList(test, membership, binder)
   }
 }
 
-function itemOf(list: DataType | undefined): DataType | undefined {
-  return list?.kind === 'list' ? list.item : undefined
+function asMembership(test: Expression, parameters: ReadonlyMap<string, unknown>): Membership | undefined {
+  const [list, value] = listAndValue(test)
+  const items = list && parameters.get(parameterOf(list))
+  return list && value && Array.isArray(items) ? { value, list, items } : undefined
 }
 
-/** The list and the value of `x IN list` or `x = ANY(list)`. */
-function operandsOf(test: Expression): Expression[] {
+/** The parser makes `contains(list, value)` of IN, and `value = ANY(SELECT unnest(list))` of ANY. */
+function listAndValue(test: Expression): Expression[] {
   if (calledName(test) === 'contains') return argumentsOf(test)
   if (test.class !== 'SUBQUERY') return []
   const { subquery, child } = test
@@ -77,7 +59,53 @@ function operandsOf(test: Expression): Expression[] {
   return child && calledName(item) === 'unnest' ? [argumentsOf(item)[0]!, child] : []
 }
 
-function takesSubquery(scope: Query, test: Expression): boolean {
-  const parts = scope.type === 'SELECT_NODE' ? ownExpressions(scope.where_clause) : []
+/**
+ * If only one side has text, it takes the type of the other.
+ *
+ *   day IN $texts      →  day IN $texts::DATE[]
+ *   code IN $integers  →  ‹code, with its checks›::INTEGER IN $integers
+ */
+async function castTextSide(
+  { value, list, items }: Membership,
+  query: Query,
+  binder: Binder,
+  rules: TextRules,
+): Promise<void> {
+  const cast = async (operand: Expression, to: DataType): Promise<Expression> =>
+    withColumns(await binder.expression(`operand::${sqlName(to)}`), { operand })
+  const valueType = await typeIn(query, value, binder)
+  if (valueType === undefined) return
+  const texts = items.filter(item => typeof item === 'string')
+  if (texts.length > 0 && valueType.kind !== 'text') {
+    const type = await rules.typeFor(texts, value, valueType)
+    if (!isCastTarget(type)) return
+    replaceNode(list, await cast(list, { kind: 'list', item: type }))
+    // A search would round the list to the places of a long decimal.
+    if (valueType.kind === 'decimal' && type !== valueType) replaceNode(value, await cast(value, type))
+  } else if (texts.length === 0 && valueType.kind === 'text') {
+    const listType = await typeIn(query, list, binder)
+    if (listType?.kind === 'list' && isCastTarget(listType.item))
+      replaceNode(value, await cast(await rules.checked(value, listType.item), listType.item))
+  }
+}
+
+function isCastTarget({ kind }: DataType): boolean {
+  return kind !== 'null' && kind !== 'enum'
+}
+
+/** Whether the test is in WHERE, which has no lambda that it could be inside of. The form with ANY is a subquery already. */
+function mayBecomeSubquery(test: Expression, scope: Query): boolean {
+  if (test.class !== 'FUNCTION' || scope.type !== 'SELECT_NODE') return false
+  const parts = ownExpressions(scope.where_clause)
   return parts.includes(test) && !parts.some(each => each.class === 'LAMBDA')
+}
+
+/**
+ * Like the search, `list_distinct` ignores the NULLs of the list.
+ *
+ *   id IN $many  →  id IN (SELECT unnest(list_distinct($many)))
+ */
+async function hashList(test: Expression, { value, list }: Membership, binder: Binder): Promise<void> {
+  const subquery = await binder.expression('tested IN (SELECT unnest(list_distinct(items)))')
+  replaceNode(test, withColumns(subquery, { tested: value, items: list }))
 }

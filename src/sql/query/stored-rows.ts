@@ -24,8 +24,13 @@ import type { QuerySpec } from './query-spec.ts'
 import type { SqlQuery } from './sql-query.ts'
 
 /**
- * Stores the result of a statement's query, so that no task ever computes it again. A small one stays in this process, and
- * travels with the plans that read it. That takes fewer jobs than the replicated files of a large one.
+ * Stores the result of a statement's query, so that no task ever computes it again. The first of three ways that fits is taken:
+ *
+ * 1. The last step has one task and little input: its output is collected into this process.
+ * 2. The step's output is shuffled, and proves small: a second job collects it.
+ * 3. The shuffled output is written to replicated files.
+ *
+ * Collected rows travel with the plans that read them, which takes fewer jobs than files do.
  */
 
 const COLLECTED_BYTES_MAX = 4 * 2 ** 20
@@ -33,19 +38,28 @@ const ONE_BUCKET = { kind: 'exchange', cut: { by: 'nothing' }, sizesBucket: 1 } 
 
 export interface StoredRows {
   source: TableSource
-  /** Removes the files of many rows at once. Otherwise they stay until the garbage collector finds them. */
+  /** Only for rows in files. Removes them at once; otherwise they stay until the garbage collector finds them. */
   discard?: () => void
-  /** Runs a query that reads only these rows, as the table `name`, without a job. It gives nothing for no rows. Absent if they are many. */
+  /** Only for collected rows. Runs a query that reads just them, as the table `name`, without a job. It gives nothing for no rows. */
   queryLocally?: (name: string, sql: string) => Promise<unknown[][]>
 }
 
-interface StoredExchange {
+interface Collected {
+  kind: 'collected'
   relation: Exchange
-  /** The Parquet files of a collected result, in pieces. An empty piece ends a file. */
-  pieces?: Uint8Array[]
+  /** Its Parquet files, in pieces. An empty piece ends a file. */
+  pieces: Uint8Array[]
 }
 
-/** A udf that seems deterministic may still read the clock through a package. */
+interface InFiles {
+  kind: 'files'
+  relation: Exchange
+}
+
+/**
+ * Whether a query may give other rows each time, and has only types that can be stored.
+ * @param trustsUdfs If false, any udf may vary: one that seems deterministic may still read the clock through a package.
+ */
 export function isWorthStoring(
   query: SqlQuery,
   action: ActionContext,
@@ -67,10 +81,11 @@ export async function storeRows(
 ): Promise<StoredRows & { nodes: PlanNode[] }> {
   const { last } = await query.inspect(action, bound => bound.plan())
   const origins = fixedOrigins(await query.ownOrigins(action))
-  const { relation, pieces } = await withFallback(
+  const stored = await withFallback(
     () => storeStep(last, query.spec, action),
     reason => Promise.reject(sqlInvalid(`${reason}: cast them to another type`)),
   )
+  const { relation } = stored
   const source: TableSource = {
     columns: async () => last.columns,
     origins: async () => origins,
@@ -83,36 +98,37 @@ export async function storeRows(
     environment,
     action.options,
   )
-  const { lineage } = relation
-  const paths = lineage.op === 'files' ? lineage.paths : []
-  if (pieces === undefined)
-    return { source, nodes, discard: () => paths.forEach(path => environment.files.discard(path)) }
-  return { source, nodes, queryLocally: (name, sql) => queryPieces(pieces, name, sql, action) }
+  if (stored.kind === 'collected')
+    return { source, nodes, queryLocally: (name, sql) => queryPieces(stored.pieces, name, sql, action) }
+  const paths = relation.lineage.op === 'files' ? relation.lineage.paths : []
+  return { source, nodes, discard: () => paths.forEach(path => environment.files.discard(path)) }
 }
 
-async function storeStep(step: Step, spec: QuerySpec, action: ActionContext): Promise<StoredExchange> {
+async function storeStep(step: Step, spec: QuerySpec, action: ActionContext): Promise<Collected | InFiles> {
   const { environment, tuning, store } = spec
   checkExchangeable(step.columns)
   // The step may call volatile functions, so the output of an earlier statement must not be reused.
   const settings = { ...spec.settings, nonce: randomUUID() }
-  const seemsSmall = step.parts === 1 && bytesOfAll(step.inputs) < tuning.wholeBytes
-  const direct = seemsSmall ? await collect(step, spec, settings, action) : undefined
-  if (direct !== undefined) return direct
-  const relation = await resultOf(step, { runner: new StepRunner(environment, settings, action), tuning })
-  const collected =
-    relation.bytes <= COLLECTED_BYTES_MAX
-      ? await collect(reading(relation, 'a small result'), spec, settings, action)
-      : undefined
-  return collected ?? (await storeResult({ relation, steps: [] }, store, action))
+  if (step.parts === 1 && bytesOfAll(step.inputs) < tuning.wholeBytes) {
+    const collected = await tryCollect(step, spec, settings, action)
+    if (collected !== undefined) return collected
+  }
+  const shuffled = await resultOf(step, { runner: new StepRunner(environment, settings, action), tuning })
+  if (shuffled.bytes <= COLLECTED_BYTES_MAX) {
+    const collected = await tryCollect(reading(shuffled, 'a small result'), spec, settings, action)
+    if (collected !== undefined) return collected
+  }
+  const { relation } = await storeResult({ relation: shuffled, steps: [] }, store, action)
+  return { kind: 'files', relation }
 }
 
-/** Runs a step of one task. Undefined if its output is too large. */
-async function collect(
+/** Runs a step of one task. It gives up, and returns undefined, once the output exceeds `COLLECTED_BYTES_MAX`. */
+async function tryCollect(
   step: Step,
   { environment }: QuerySpec,
   settings: QuerySettings,
   { options: { signal, labels, taskTimeoutMs } }: ActionContext,
-): Promise<StoredExchange | undefined> {
+): Promise<Collected | undefined> {
   const pairs = fragmentOf(step, ONE_BUCKET, settings)
   const options = { signal, ...(labels && { labels }) }
   const plan = await freeze(pairs, { kind: 'collect' }, environment, { ...options, taskTimeoutMs })
@@ -137,7 +153,7 @@ async function collect(
     tables: [...new Set(step.inputs.flatMap(input => tablesOf(input.relation)))],
     ...sizes,
   }
-  return { relation, pieces }
+  return { kind: 'collected', relation, pieces }
 }
 
 async function queryPieces(

@@ -15,9 +15,9 @@ import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import { View } from '../../sources/catalog/views.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
 import type { TableSource } from '../../sources/table-source.ts'
-import { columnNamed, pickedColumns, type Origins } from './picked-columns.ts'
+import { columnNamed, pickedColumns, type ColumnFacts } from './picked-columns.ts'
 
-/** What a mirror records about one of its columns. */
+/** The facts about one column of a mirror, which is a table that copies one of PostgreSQL. */
 export interface MirrorFacts {
   /** Its type in PostgreSQL. Absent if the column is not stored as the connector stores that type. */
   source?: SourceColumn | undefined
@@ -34,52 +34,55 @@ export type MirrorColumn = TypedColumn & MirrorFacts
 /** By a table's id and version. */
 const alteredVersions = new LRUCache<string, boolean>({ max: 1_000 })
 
-/** Adds the records of mirrors to the columns of the tables and views that one query reads. */
+/** Adds their `MirrorFacts` to the columns of the tables and views that one query reads. */
 export class MirrorColumns {
   readonly #lookup: TableLookup
   readonly #action: ActionContext
-  readonly #origins = new Map<TableSource, Promise<Origins<MirrorFacts>>>()
+  readonly #factsByTable = new Map<TableSource, Promise<ColumnFacts<MirrorFacts>>>()
 
   constructor(lookup: TableLookup, action: ActionContext) {
     this.#lookup = lookup
     this.#action = action
   }
 
-  /** @throws BAD_CONTENT for a record that cannot be read */
+  /** @throws BAD_CONTENT if a mirror's `SOURCE_TYPES` cannot be read */
   async of(table: TableSource): Promise<MirrorColumn[]> {
     const columns = await table.columns(this.#action)
-    const origins = await this.#originsOf(table)
-    return columns.map((column, at) => ({ ...column, ...origins[at]!.origin }))
+    const found = await this.#factsOf(table)
+    return columns.map((column, at) => ({ ...column, ...found[at]!.facts }))
   }
 
-  #originsOf(table: TableSource): Promise<Origins<MirrorFacts>> {
-    return this.#origins.getOrInsertComputed(table, async () => {
+  /** One entry for each of the table's columns, in their order. */
+  #factsOf(table: TableSource): Promise<ColumnFacts<MirrorFacts>> {
+    return this.#factsByTable.getOrInsertComputed(table, async () => {
       const columns = await table.columns(this.#action)
-      const known = table instanceof View ? await this.#ofView(table) : await this.#ofTable(table.snapshot)
-      if (known === undefined) return columns.map(({ name }) => ({ name, origin: undefined }))
+      const found =
+        table instanceof View ? await this.#viewFacts(table) : await this.#mirrorFacts(table.snapshot)
+      if (found === undefined) return columns.map(({ name }) => ({ name, facts: undefined }))
       const { isStoredAs } = await import('../../connectors/index.ts')
       return columns.map(({ name, type }) => {
-        const origin = columnNamed(known, name)?.origin
-        const fits = origin?.source === undefined || isStoredAs(type, origin.source)
-        return { name, origin: fits ? origin : { ...origin, source: undefined } }
+        const facts = columnNamed(found, name)?.facts
+        const keepsSource = facts?.source === undefined || isStoredAs(type, facts.source)
+        return { name, facts: keepsSource ? facts : { ...facts, source: undefined } }
       })
     })
   }
 
-  async #ofTable(snapshot: Snapshot | undefined): Promise<Origins<MirrorFacts> | undefined> {
-    const record = snapshot && recordOf(snapshot)
-    if (snapshot === undefined || record === undefined) return undefined
+  /** Undefined for a table that is no mirror, or has not kept the types of its source. */
+  async #mirrorFacts(snapshot: Snapshot | undefined): Promise<ColumnFacts<MirrorFacts> | undefined> {
+    const sourceTypes = snapshot && readSourceTypes(snapshot)
+    if (snapshot === undefined || sourceTypes === undefined) return undefined
     const names = snapshot.fields.map(({ name }) => name)
-    const key = record.primaryKey.every(name => names.includes(name)) ? record.primaryKey : []
-    const sources = new Map(record.columns.map(source => [source.name, source]))
+    const key = sourceTypes.primaryKey.every(name => names.includes(name)) ? sourceTypes.primaryKey : []
+    const sourceColumns = new Map(sourceTypes.columns.map(source => [source.name, source]))
     const isAltered = await this.#isAltered(snapshot)
     return names.map(name => ({
       name,
-      origin: {
-        source: sources.get(name),
+      facts: {
+        source: sourceColumns.get(name),
         keyPosition: key.includes(name) ? key.indexOf(name) : undefined,
         isAltered,
-        defaultCollation: record.defaultCollation,
+        defaultCollation: sourceTypes.defaultCollation,
       },
     }))
   }
@@ -94,22 +97,22 @@ export class MirrorColumns {
     return isAltered
   }
 
-  /** As in PostgreSQL, a view has the types of the columns that it passes on, but no key. */
-  async #ofView(view: View): Promise<Origins<MirrorFacts> | undefined> {
+  /** As in PostgreSQL, a view has the types of the columns that it passes on, but no key. Undefined if none of them has such a type. */
+  async #viewFacts(view: View): Promise<ColumnFacts<MirrorFacts> | undefined> {
     const statement = await readStatement(view.sql, new Map(), new Binder(this.#lookup.database))
-    const tables = new Map<string, Origins<MirrorFacts>>()
+    const tables = new Map<string, ColumnFacts<MirrorFacts>>()
     for (const [name, table] of await view.scope.findAll(statement, this.#lookup, this.#action))
-      tables.set(name, await this.#originsOf(table))
+      tables.set(name, await this.#factsOf(table))
     const picked = statement.tree && pickedColumns(statement.tree, name => tables.get(name))
-    if (!picked?.some(({ origin }) => origin?.source)) return undefined
-    return picked.map(({ name, origin }) => ({
+    if (!picked?.some(({ facts }) => facts?.source)) return undefined
+    return picked.map(({ name, facts }) => ({
       name,
-      origin: origin && { ...origin, keyPosition: undefined },
+      facts: facts && { ...facts, keyPosition: undefined },
     }))
   }
 }
 
-function recordOf({ path, metadata }: Snapshot): SourceTypes | undefined {
+function readSourceTypes({ path, metadata }: Snapshot): SourceTypes | undefined {
   try {
     return sourceTypesOf(metadata)
   } catch (error) {

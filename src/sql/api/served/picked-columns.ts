@@ -3,23 +3,23 @@ import { nameOf } from '../../parser/table-names.ts'
 import type { Expression, From, Query } from '../../parser/tree.ts'
 
 /** The columns of a table or query in their order, each with what is known about its values. */
-export type Origins<Origin> = { name: string; origin: Origin | undefined }[]
+export type ColumnFacts<Facts> = { name: string; facts: Facts | undefined }[]
 
 /** Undefined if even the names of the columns are unknown. */
-type Lookup<Origin> = (table: string) => Origins<Origin> | undefined
+type Lookup<Facts> = (table: string) => ColumnFacts<Facts> | undefined
 
-interface Input<Origin> {
+interface Input<Facts> {
   alias: string
-  columns: Origins<Origin>
+  columns: ColumnFacts<Facts>
 }
 
 /**
- * Follows the columns that a query passes on unchanged, through joins, subqueries and WITH. A computed column has no origin.
+ * Follows the columns that a query passes on unchanged, through joins, subqueries and WITH. A computed column has no facts.
  * @returns undefined for a set operation, a PIVOT and the like
  */
-export function pickedColumns<Origin>(query: Query, tables: Lookup<Origin>): Origins<Origin> | undefined {
+export function pickedColumns<Facts>(query: Query, tables: Lookup<Facts>): ColumnFacts<Facts> | undefined {
   if (query.type !== 'SELECT_NODE') return undefined
-  const visible = query.cte_map.map.reduce((outer: Lookup<Origin>, { key, value }) => {
+  const visible = query.cte_map.map.reduce((outer: Lookup<Facts>, { key, value }) => {
     const columns = renamed(pickedColumns(value.query.node, outer), value.aliases)
     return name => (folded(name) === folded(key) ? columns : outer(name))
   }, tables)
@@ -29,11 +29,14 @@ export function pickedColumns<Origin>(query: Query, tables: Lookup<Origin>): Ori
 }
 
 /** Of equal names, the first keeps its name in a query's result. */
-export function columnNamed<Origin>(columns: Origins<Origin>, name: string): Origins<Origin>[0] | undefined {
+export function columnNamed<Facts>(
+  columns: ColumnFacts<Facts>,
+  name: string,
+): ColumnFacts<Facts>[0] | undefined {
   return columns.find(each => folded(each.name) === folded(name))
 }
 
-function inputsOf<Origin>(from: From, tables: Lookup<Origin>): Input<Origin>[] | undefined {
+function inputsOf<Facts>(from: From, tables: Lookup<Facts>): Input<Facts>[] | undefined {
   if (from.type === 'JOIN') {
     const left = inputsOf(from.left, tables)
     const right = inputsOf(from.right, tables)
@@ -50,25 +53,28 @@ function inputsOf<Origin>(from: From, tables: Lookup<Origin>): Input<Origin>[] |
 }
 
 /** Positions are uncertain where names repeat, as after USING. */
-function renamed<Origin>(columns: Origins<Origin> | undefined, names: string[]): Origins<Origin> | undefined {
+function renamed<Facts>(
+  columns: ColumnFacts<Facts> | undefined,
+  names: string[],
+): ColumnFacts<Facts> | undefined {
   if (columns === undefined || names.length === 0) return columns
   if (new Set(columns.map(({ name }) => folded(name))).size < columns.length) return undefined
-  return columns.map(({ name, origin }, at) => ({ name: names[at] ?? name, origin }))
+  return columns.map(({ name, facts }, at) => ({ name: names[at] ?? name, facts }))
 }
 
-function columnsOf<Origin>(item: Expression, inputs: readonly Input<Origin>[]): Origins<Origin> | undefined {
-  const within = (table: string): Origins<Origin> =>
+function columnsOf<Facts>(item: Expression, inputs: readonly Input<Facts>[]): ColumnFacts<Facts> | undefined {
+  const within = (table: string): ColumnFacts<Facts> =>
     inputs.flatMap(({ alias, columns }) => (table === '' || folded(alias) === folded(table) ? columns : []))
   if (item.class === 'COLUMN_REF') {
     const name = item.column_names.at(-1)!
     const found = columnNamed(within(item.column_names.slice(0, -1).join('.')), name)
-    return [{ name: item.alias || name, origin: found?.origin }]
+    return [{ name: item.alias || name, facts: found?.facts }]
   }
-  if (item.class !== 'STAR') return [{ name: item.alias, origin: undefined }]
+  if (item.class !== 'STAR') return [{ name: item.alias, facts: undefined }]
   if (item.columns || item.rename_list.length + item.qualified_exclude_list.length > 0) return undefined
   const excluded = item.exclude_list.map(folded)
   const replaced = item.replace_list.map(({ key }) => folded(key))
   return within(item.relation_name)
     .filter(({ name }) => !excluded.includes(folded(name)))
-    .map(({ name, origin }) => ({ name, origin: replaced.includes(folded(name)) ? undefined : origin }))
+    .map(({ name, facts }) => ({ name, facts: replaced.includes(folded(name)) ? undefined : facts }))
 }
