@@ -134,7 +134,7 @@ const singleCommand = z.discriminatedUnion('type', [
     fileId,
     /** Blocks of the whole file; refused unless exactly 0 … blockCount − 1 (for an append: `from` … blockCount − 1) were added. */
     blockCount: count,
-    /** Legacy, for appends of 0.2.0: the first block written, which is a new one or the last one, extended. */
+    /** Only in the log entries of appends that 0.2.0 stored: the first block written, which is a new one or the last one, extended. */
     from: count.exactOptional(),
     lease,
     writer,

@@ -14,7 +14,7 @@ export const BULK_PROTOCOL = '/shoal/bulk/1'
 /** A peer stores data and can be a member. A client only uses the mesh. */
 export type Role = 'peer' | 'client'
 
-/** Tells releases apart, so each one raises it. 1: releases up to 0.4.0. 2: 0.5.0. 3: 0.6.0. 4: 0.7.0. 5: 0.8.0. 6: 0.9.0. */
+/** Tells releases apart, so each one raises it. */
 export const HELLO_VERSION = 6
 /** The releases with the previous hello version and with this one. */
 export const SUPPORTED_RELEASES = ['0.8.0', '0.9.0'] as const

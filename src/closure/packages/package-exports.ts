@@ -25,7 +25,7 @@ export interface PackageReference {
   as: LoadedAs
   /** The names that lead from the module's exports to the value; none for `module.exports` itself. `inner-classes.ts` adds other steps. */
   path: string[]
-  /** The package's real folder in the program, and the module's file within it. Absent in closures from 0.2.0. */
+  /** The package's real folder in the program, and the module's file within it. Absent in the closures that 0.2.0 stored. */
   place?: { root: string; file: string }
 }
 

@@ -34,7 +34,7 @@ export type Reader = z.infer<typeof readerSchema>
 /** All are idempotent. */
 export const readersCommand = z.discriminatedUnion('type', [
   z.object({ type: z.literal('add-reader'), reader: readerSchema.omit({ timeoutMs: true }) }),
-  // Both types remain, because stored logs have them and older clients send them.
+  // Both types remain, because stored logs have them.
   z.object({ type: z.literal('add-reader-with-timeout'), reader: readerSchema }),
   z.object({ type: z.literal('remove-reader'), name: z.string().max(63) }),
 ])

@@ -32,7 +32,7 @@ export const submitJob = message({
     meshVersion: count.exactOptional(),
     requester,
     accepted: z.array(count),
-    /** The requester has results of an earlier job, which this one continues. Since mesh version 7. */
+    /** The requester has results of an earlier job, which this one continues. */
     hasEarlierResults: z.boolean().exactOptional(),
     /** The plan's packages. */
     packages: packageNeeds.exactOptional(),

@@ -173,7 +173,7 @@ export async function writeExchange(
     groupBytes: buffers?.hasLongRows ? UNBUFFERED : groupBytes,
     flushRows: buffers?.flushRows ?? FLUSH_ROWS,
   }
-  // For plans with `isAggregation` alone, the choice must be that of 0.7.0.
+  // A stored plan without `isTuned` must get the choice, and so the bytes, that its finished tasks had.
   const scansEachBucket =
     storesBucket && (isTuned !== true || storedRows >= buckets * SCANNED_BUCKET_ROWS_MIN)
   const bucket = storesBucket ? '__bucket' : bucketItem

@@ -154,7 +154,7 @@ export const scan = z.object({
       /** Parquet: saves tasks from reading the last block. They then forgo the Bloom filters stored there. */
       footer: bytes.exactOptional(),
       deletionVector: deletionVector.exactOptional(),
-      /** Only the rows in this vector are read, unless they are deleted. Since mesh version 6. */
+      /** Only the rows in this vector are read, unless they are deleted. */
       onlyRows: deletionVector.exactOptional(),
     }),
   ),
@@ -168,7 +168,7 @@ export const scan = z.object({
   /** Set for a Delta table. Its one reading has no names: tasks map the columns of each file to the table's. */
   table: tableVersion.exactOptional(),
   mapping: columnMapping.exactOptional(),
-  /** The column of a Delta table's scan that has each row's number in its file. Since mesh version 6. */
+  /** The column of a Delta table's scan that has each row's number in its file. */
   rowNumber: text.exactOptional(),
 })
 
@@ -244,7 +244,7 @@ export const output = z.discriminatedUnion('kind', [
     sizesBucket: count,
     /** Adds `bucketRows` to the sizes. Absent in plans of 0.2.0, which must give the same bytes in every release. */
     countsBuckets: z.literal(true).exactOptional(),
-    /** Many narrow rows are copied bucket by bucket, and few rows never are. Since mesh version 7. */
+    /** Many narrow rows are copied bucket by bucket, and few rows never are. */
     isTuned: z.literal(true).exactOptional(),
   }),
   /** The bytes of one file, written with these options of COPY. */
@@ -260,7 +260,7 @@ export const output = z.discriminatedUnion('kind', [
     /** The row groups of the only input are valid in a table's files. */
     mayCopyGroups: z.literal(true).exactOptional(),
   }),
-  /** A `FolderStart` and the bytes of one file with new deletion vectors for some of these. Since mesh version 6. */
+  /** A `FolderStart` and the bytes of one file with new deletion vectors for some of these. */
   z.object({ kind: z.literal('vectors'), files: z.array(markedFile) }),
   /** The columns of a query whose schema depends on its data. */
   z.object({ kind: z.literal('columns') }),
@@ -319,7 +319,7 @@ export const fragment = z.object({
       source,
       /** A `ByPart` of SQL conditions that the rows of each part meet. */
       where: texts.exactOptional(),
-      /** The row count by which every task orders its joins. Since mesh version 7. @default DuckDB's estimate */
+      /** The row count by which every task orders its joins. @default DuckDB's estimate */
       rows: count.exactOptional(),
     }),
   ),

@@ -360,7 +360,7 @@ export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
 })
 
 export const plan = z.object({
-  /** 1: up to 0.2.0. 2: its closures are deserialized together. 3: as 2; 0.4.0 used it to exclude peers of 0.3.0. */
+  /** 1: stored by releases up to 0.2.0. 2: its closures are deserialized together. 3: as 2, in some plans that 0.4.0 stored. */
   version: z.literal([1, 2, 3]),
   nodes: z.array(node).min(1),
   /** Serialized closures, referenced by index. */

@@ -85,7 +85,7 @@ export function csvFormatter(given: CsvLayout, output: ByteWriter): (rows: Itera
   return chunk => {
     let rows = chunk
     if (layout.columns === undefined) {
-      // Plans from older clients carry no inferred columns.
+      // The plans that old releases stored have no inferred columns.
       const copies = Array.from(chunk, shallowCopy)
       rows = copies
       if (copies.length > 0) layout = csvLayout(given, inferSchema(copies))

@@ -88,7 +88,6 @@ export async function* parquetBytes(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { ParquetLayout, retypedGroup, RowGroupWriter } = await import('./writer/index.ts')
   const source = chunks[Symbol.asyncIterator]()
-  // Plans of release 0.1.0 carry no columns, so the task infers them.
   const sample = planned === undefined ? await firstRows(source, rowGroupRows ?? SAMPLE_ROWS) : []
   const columns = planned ?? inferredTypes(inferSchema(sample))
   const options = {
