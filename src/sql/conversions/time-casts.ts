@@ -7,17 +7,17 @@ import { literal } from '../duckdb/sql-text.ts'
  * conversions therefore prepare their operands. The SQL repeats its operand.
  */
 
-/** An offset from UTC other than zero. */
+/** An offset from UTC other than zero, as in `10:30:00+02`. */
 export const OFFSET = /:\d\d(?:\.\d*)?\s*[+-][0:]*[1-9]/
-/** A time without seconds that has a zone. Shoal has never taken it for a time. */
+/** A time without seconds that has a zone, as in `2026-01-22 10:30Z`. Shoal has never taken it for a time. */
 export const ZONE_AFTER_MINUTES = /\d[ T]\d\d?:\d\d?[^:\d]/
 /** Such a time, or one that a word follows, like `Asia/Tokyo` or `PM`, but not `UTC`. */
 export const IGNORED_ENDING = new RegExp(
   String.raw`${ZONE_AFTER_MINUTES.source}|:[\d.]+\s+(?:[^\sUu]|[Uu][^Tt]|[Uu][Tt][Cc]\S)`,
 )
-/** Captures a day that anything but `(BC)` follows. */
+/** Captures a day that anything but `(BC)` follows, as in `2026-01-22Z`. */
 const DAY_AND_MORE = String.raw`^(\s*\d+[-/]\d\d?[-/]\d\d?)(?:[^\d\s]|\s+[^(\s]).*`
-/** Captures the last second or millisecond of a day, without the digits that would round it up. */
+/** Captures the last second or millisecond of a day, without the digits that would round it up: `23:59:59` of `23:59:59.7`. */
 const END_OF_DAY = { s: String.raw`(23:59:59)\.\d+`, ms: String.raw`(23:59:59\.999)\d+` }
 
 /** The operand for a cast from one scalar type to another. It is `value` itself if the cast needs no help. */
@@ -55,6 +55,14 @@ function withoutNanoseconds(value: string, from: DataType): string {
   return `coalesce(make_${type}(${micros}), CAST(${value} AS ${type.toUpperCase()}))`
 }
 
+/**
+ * SQL that prepares a text for its cast:
+ *
+ *   to DATE          '2026-01-22Z'             →  '2026-01-22'
+ *   to TIMESTAMP     '2026-01-22 10:30:00 PM'  →  a text that the cast refuses
+ *   to TIMESTAMP_NS  '2026-01-22 10:30:00+02'  →  '2026-01-22 08:30:00'
+ *   to TIMESTAMP_S   '2026-01-22 23:59:59.7'   →  '2026-01-22 23:59:59'
+ */
 function textOperand(text: string, to: DataType): string {
   const cut = (pattern: string): string => String.raw`regexp_replace(${text}, ${literal(pattern)}, '\1')`
   if (to.kind === 'date')

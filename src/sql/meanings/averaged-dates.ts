@@ -27,8 +27,8 @@ export async function averageDatesAsTimestamps(query: CheckedQuery): Promise<voi
       const type = await types.of({ part }, scope)
       if (type !== undefined && isCoarseTime(type)) dates.push(part)
     }
-  for (const x of dates.toReversed())
-    replaceNode(x, withColumns(await query.binder.expression('x::TIMESTAMP'), { x }))
+  for (const due of dates.toReversed())
+    replaceNode(due, withColumns(await query.binder.expression('due::TIMESTAMP'), { due }))
 }
 
 function makesDate(part: Expression): boolean {

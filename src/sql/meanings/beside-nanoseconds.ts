@@ -22,17 +22,17 @@ export async function orderInstantsBesideNanoseconds(
   const { tree, tables, binder, spec } = query
   if (![...tables.values()].flat().some(({ type }) => containsType(type, isNanoseconds))) return
   const types = new OperandTypes(query)
-  const onWallClock = async (x: Expression): Promise<Expression> => {
-    const value = types.valueOf(x)
-    if (!isTemporalTime(value)) return withColumns(await binder.expression('x::TIMESTAMP'), { x })
+  const onWallClock = async (instant: Expression): Promise<Expression> => {
+    const value = types.valueOf(instant)
+    if (!isTemporalTime(value)) return withColumns(await binder.expression('instant::TIMESTAMP'), { instant })
     // A parameter is bound with microseconds only.
     const { date, restNs } = asDate(value)
     const time = date.toTemporalInstant().add({ nanoseconds: restNs })
     return typed(time.toZonedDateTimeISO(spec.settings.timeZone).toPlainDateTime().toString(), 'TIMESTAMP_NS')
   }
-  for (const [site, scope] of inBindOrder(tree, tree)) {
-    if (!isExpression(site) || !ORDERING.test(site.type)) continue
-    const operands = [...new Set(groupsIn(site).flat())]
+  for (const [comparison, scope] of inBindOrder(tree, tree)) {
+    if (!isExpression(comparison) || !ORDERING.test(comparison.type)) continue
+    const operands = [...new Set(groupsIn(comparison).flat())]
     const mayHaveNanoseconds = operands
       .flatMap(part => types.lineageOf({ part }))
       .some(({ type }) => type !== undefined && containsType(type, isNanoseconds))

@@ -24,7 +24,11 @@ export async function withCollations(
   })
 }
 
-/** Replaces each table by a subquery with COLLATE, if the query may use a column that needs it. */
+/**
+ * Replaces each table by a subquery with COLLATE, if the query may use a column that needs it.
+ *
+ *   FROM people  →  FROM (SELECT * REPLACE (name COLLATE nocase AS name) FROM people) AS people
+ */
 export async function applyCollations(
   tree: Query,
   binder: Binder,

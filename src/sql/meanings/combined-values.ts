@@ -24,7 +24,9 @@ const COMBINING = new Set([
 ])
 
 /**
- * The groups of values that get one type in a part.
+ * The groups of values that get one type in a part of a query, such as the arguments of `coalesce(a, b)`, or each column of
+ * `SELECT a, b UNION SELECT c, d`.
+ * @param scope The innermost query that has the part.
  * @param isSuspect Whether such values are worth asking DuckDB for the columns of their tables.
  */
 export async function combinedIn(
@@ -33,32 +35,37 @@ export async function combinedIn(
   types: OperandTypes,
   isSuspect: (values: readonly Operand[]) => boolean,
 ): Promise<Operand[][]> {
-  const namesOf = async (part: QueryPart): Promise<string[]> =>
+  const columnNames = async (part: QueryPart): Promise<string[]> =>
     (await types.columnsOf(part, scope)).map(({ name }) => name)
   if (isExpression(site))
     return site.class === 'SUBQUERY'
-      ? await operandGroups(site, namesOf)
-      : operandsOf(site, types).map(asOperands)
+      ? await operandGroups(site, columnNames)
+      : combinedOperands(site, types).map(asOperands)
   if (site.type === 'EXPRESSION_LIST')
     return site.values[0]!.map((_, at) => asOperands(site.values.flatMap(row => row[at] ?? [])))
   if (site.type === 'JOIN')
-    return site.join_type === 'FULL' || site.join_type === 'OUTER' ? await operandGroups(site, namesOf) : []
+    return site.join_type === 'FULL' || site.join_type === 'OUTER'
+      ? await operandGroups(site, columnNames)
+      : []
   // Any two columns of one table may meet.
   if (site.type === 'PIVOT' && site.unpivot_names.length > 0)
-    return isSuspect([{ part: site.source }, { part: site.source }]) ? [await unpivoted(site, namesOf)] : []
+    return isSuspect([{ part: site.source }, { part: site.source }])
+      ? [await unpivoted(site, columnNames)]
+      : []
   if (site.type !== 'SET_OPERATION_NODE') return []
   const branches = branchesOf(site)
   const isByName = site.setop_type === 'UNION_BY_NAME'
   const names = new Set<string | number>()
   for (const part of branches) {
     const known = types.lineage.namesOf(part)
-    const own = known === undefined || (isByName && known.includes('')) ? await namesOf(part) : known
-    for (const [at, name] of own.entries()) names.add(isByName ? folded(name) : at)
+    const branchNames =
+      known === undefined || (isByName && known.includes('')) ? await columnNames(part) : known
+    for (const [at, name] of branchNames.entries()) names.add(isByName ? folded(name) : at)
   }
   return Array.from(names, name => branches.map(part => ({ part, column: name })))
 }
 
-function operandsOf(site: Expression, types: OperandTypes): Expression[][] {
+function combinedOperands(site: Expression, types: OperandTypes): Expression[][] {
   if (COMBINING.has(operationName(site))) return [argumentsOf(site)]
   if (site.class === 'CASE') return groupsIn(site)
   if (!site.type.startsWith('COMPARE_')) return []
@@ -72,15 +79,18 @@ function asOperands(parts: readonly Expression[]): Operand[] {
 }
 
 /** The columns of an UNPIVOT's source that become its values. */
-async function unpivoted(site: Pivot, namesOf: (part: QueryPart) => Promise<string[]>): Promise<Operand[]> {
+async function unpivoted(
+  site: Pivot,
+  columnNames: (part: QueryPart) => Promise<string[]>,
+): Promise<Operand[]> {
   const made = new Set([site, ...site.pivots].flatMap(each => each.unpivot_names))
-  const kept = new Set(await namesOf({ ...site, column_name_alias: [] })).difference(made)
-  const names = await namesOf(site.source)
+  const kept = new Set(await columnNames({ ...site, column_name_alias: [] })).difference(made)
+  const names = await columnNames(site.source)
   return names.filter(name => !kept.has(name)).map(name => ({ part: site.source, column: name }))
 }
 
 /** Whether a side of a set operation is a further link of its chain, as in `a UNION b UNION c`. */
-export function continues(side: Query, operation: SetOperation): side is SetOperation {
+export function continuesChain(side: Query, operation: SetOperation): side is SetOperation {
   return (
     side.type === 'SET_OPERATION_NODE' &&
     side.setop_type === operation.setop_type &&
@@ -90,11 +100,15 @@ export function continues(side: Query, operation: SetOperation): side is SetOper
 
 function branchesOf(operation: SetOperation): Query[] {
   return [operation.left, operation.right].flatMap(side =>
-    continues(side, operation) ? branchesOf(side) : side,
+    continuesChain(side, operation) ? branchesOf(side) : side,
   )
 }
 
-/** A sort key of a set operation may be spelled as an item of a branch, which a cast around that branch would hide. */
+/**
+ * A sort key of a set operation may be spelled as an item of a branch, which a cast around that branch would hide.
+ *
+ *   SELECT a + 1 AS n … UNION … ORDER BY a + 1  →  SELECT a + 1 AS n … UNION … ORDER BY 1
+ */
 export function pinSortKeys(operation: SetOperation): void {
   const keys = operation.modifiers.flatMap(each => (each.type === 'ORDER_MODIFIER' ? each.orders : []))
   const lists = branchesOf(operation).map(each => (each.type === 'SELECT_NODE' ? each.select_list : []))

@@ -26,7 +26,7 @@ import {
   type Query,
 } from '../parser/tree.ts'
 import { inBindOrder, withReplaced, type QueryPart } from '../parser/type-probe.ts'
-import { combinedIn, continues, pinSortKeys } from './combined-values.ts'
+import { combinedIn, continuesChain, pinSortKeys } from './combined-values.ts'
 import { combined, DecimalPlaces, roomOf } from './decimal-places.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { OperandTypes } from './operand-types.ts'
@@ -61,9 +61,10 @@ export class CommonNumbers {
     if (!mayHaveFractions(this.#query)) return
     const operations = queriesIn(tree).filter(each => each.type === 'SET_OPERATION_NODE')
     const links = new Set<QueryPart>(
-      operations.flatMap(each => [each.left, each.right].filter(side => continues(side, each))),
+      operations.flatMap(each => [each.left, each.right].filter(side => continuesChain(side, each))),
     )
     for (const [site, scope] of inBindOrder(tree, tree)) {
+      // The outermost operation of `a UNION b UNION c` handles all its branches.
       if (links.has(site)) continue
       const isOperation = site.type === 'SET_OPERATION_NODE'
       // INTERSECT and EXCEPT compare, and the decimal 0.1 equals that FLOAT only as a FLOAT.
@@ -78,6 +79,7 @@ export class CommonNumbers {
     }
   }
 
+  /** Whether one decimal may need more places than fit beside the whole digits of another. */
   #mayLosePlaces(group: readonly Operand[]): boolean {
     if (group.length < 2) return false
     const each = group.map(operand => this.#places.of(operand))
@@ -85,6 +87,7 @@ export class CommonNumbers {
     return used > room && each.filter(({ mayBeDecimal }) => mayBeDecimal).length > 1
   }
 
+  /** Whether a FLOAT meets a value that may be of another type. */
   #mayLoseDigits(group: readonly Operand[]): boolean {
     const hasFloat = ({ type }: Flow): boolean => type !== undefined && containsType(type, isFloat)
     const values = group.map(operand => this.#types.lineageOf(operand))
@@ -110,11 +113,11 @@ export class CommonNumbers {
       const type = await this.#typeOf(operand, scope)
       if (type !== undefined) typed.push([operand, type])
     }
-    const beside = new Map<string, Beside>()
+    const byPath = new Map<string, NumbersAtPath>()
     for (const [operand, type] of typed) {
       const { used } = this.#places.of(operand)
       for (const [path, leaf] of leavesOf(type)) {
-        const others = beside.getOrInsertComputed(path, () => ({
+        const others = byPath.getOrInsertComputed(path, () => ({
           used: 0,
           scales: new Set(),
           floats: new Set(),
@@ -128,12 +131,12 @@ export class CommonNumbers {
     const all = typed.flatMap(([, type]) => leavesOf(type))
     // The common type may drop places that hold only zeros, as those of `0.000`.
     const rounded = new Set(
-      all.filter(([path, leaf]) => roomOf(leaf) < beside.get(path)!.used).map(([path]) => path),
+      all.filter(([path, leaf]) => roomOf(leaf) < byPath.get(path)!.used).map(([path]) => path),
     )
     return typed.flatMap(([operand, type]): Cast[] => {
       const mayBeDouble = widensFloats && !this.#fitsFloat(operand)
       const wider = withLeaves(type, '', (leaf, path) => {
-        const { scales, floats } = beside.get(path)!
+        const { scales, floats } = byPath.get(path)!
         if (floats.size > 0)
           return mayBeDouble && !floats.has(64) && LOSSES.digitsInFloat.applies(leaf, FLOAT) ? DOUBLE : leaf
         const scale = Math.max(scaleOf(leaf), ...scales)
@@ -152,17 +155,17 @@ export class CommonNumbers {
   }
 
   async #apply(casts: readonly Cast[], scope: Query): Promise<void> {
-    const cast = async (x: Expression, type: DataType): Promise<Expression> =>
-      withColumns(await this.#query.binder.expression(`x::${castName(type)}`), { x })
+    const cast = async (operand: Expression, type: DataType): Promise<Expression> =>
+      withColumns(await this.#query.binder.expression(`operand::${castName(type)}`), { operand })
     const changed: [QueryPart, QueryPart][] = []
-    for (const [part, own] of Map.groupBy(casts, ([operand]) => operand.part)) {
+    for (const [part, castsOfPart] of Map.groupBy(casts, ([operand]) => operand.part)) {
       if (isExpression(part)) {
-        changed.push([part, { ...(await cast(part, own[0]![1])), alias: part.alias }])
+        changed.push([part, { ...(await cast(part, castsOfPart[0]![1])), alias: part.alias }])
         continue
       }
       const names = (await this.#types.columnsOf(part, scope)).map(({ name }) => name)
       const list = []
-      for (const [{ column: given = '' }, type] of own) {
+      for (const [{ column: given = '' }, type] of castsOfPart) {
         const key =
           typeof given === 'number' ? names[given] : names.find(name => folded(name) === folded(given))
         if (key !== undefined) list.push({ key, value: await cast(column(key), type) })
@@ -174,7 +177,7 @@ export class CommonNumbers {
 }
 
 /** The numbers that meet at one path of the combined values. */
-interface Beside {
+interface NumbersAtPath {
   /** The most places that any of them needs. */
   used: number
   scales: Set<number>

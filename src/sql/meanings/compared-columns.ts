@@ -116,7 +116,7 @@ export class ComparedColumns {
     )
   }
 
-  /** Each probe binds the whole query, so only operands whose lineage suggests the type are probed. */
+  /** Asking DuckDB for a type binds the whole query, so it is done only for operands whose lineage suggests that type. */
   async #checkTexts(group: readonly Operand[], scope: Query): Promise<void> {
     const types = this.#types
     const candidates = group.filter(each => types.lineageOf(each).some(suggestsText))
@@ -163,12 +163,12 @@ export class ComparedColumns {
       const ending = isWallClock ? ` WHEN ${hasIgnoredEnding(text)} THEN ${result(endingFailure(text))}` : ''
       return `CASE WHEN ${hasShortYear(text)} THEN ${result(failure)}${ending} ELSE ${value} END`
     }
-    this.#changes.push({ operand, change: x => usedInCheck(x, checked, this.#query.binder) })
+    this.#changes.push({ operand, change: text => usedInCheck(text, checked, this.#query.binder) })
   }
 
   /** A date or timestamp among the operands' types, or else the number with the most places. */
   async #commonType(operands: readonly Operand[], scope: Query): Promise<DataType | undefined> {
-    // One probe serves all constants of a kind, because an IN list may have thousands.
+    // One question to DuckDB serves all constants of a kind, because an IN list may have thousands.
     const kindOf = (operand: Operand): unknown => {
       const { part } = operand
       if (!isExpression(part)) return operand
@@ -191,7 +191,10 @@ export class ComparedColumns {
     const sql = types.map(type => type && this.#exactCast(type)).find(Boolean)
     if (sql === undefined) return
     for (const operand of group.filter((_, at) => types[at]?.kind === 'text'))
-      this.#changes.push({ operand, change: async x => withColumns(await binder.expression(sql), { x }) })
+      this.#changes.push({
+        operand,
+        change: async text => withColumns(await binder.expression(sql), { x: text }),
+      })
   }
 
   /** SQL that converts the text `x` as a write does. Undefined if DuckDB's cast will do. */
@@ -268,12 +271,12 @@ function suggestsDateOrNumber({ type, how }: Flow): boolean {
 
 /** The same text, but the query fails for a value that a cast to `to` would misread. */
 export async function withCheck(
-  x: Expression,
+  operand: Expression,
   from: DataType,
   to: DataType,
   binder: Binder,
 ): Promise<Expression> {
-  if (!isDateOrTimestamp(to) && to.kind !== 'integer' && to.kind !== 'decimal') return x
+  if (!isDateOrTimestamp(to) && to.kind !== 'integer' && to.kind !== 'decimal') return operand
   const checked = (value: string): string => {
     const { occurs, reason } = isDateOrTimestamp(to)
       ? { occurs: hasShortYear(textIn(value, from)), reason: `a date, but ${SHORT_YEAR_ADVICE}` }
@@ -285,23 +288,27 @@ export async function withCheck(
       to.kind === 'timestamp' ? ` WHEN ${hasIgnoredEnding(text)} THEN ${endingFailure(text)}::${type}` : ''
     return `CASE WHEN ${occurs} THEN ${failure}::${type}${ending} ELSE ${value} END`
   }
-  return await usedInCheck(x, checked, binder)
+  return await usedInCheck(operand, checked, binder)
 }
 
 /**
- * SQL that uses `x` several times. A lambda computes a udf, a random value or a subquery only once. All else is copied, because a condition with a
- * lambda skips no files and is no key of a join.
+ * SQL that uses an operand several times. A lambda computes a udf, a random value or a subquery only once. All else is copied, because a
+ * condition with a lambda skips no files and is no key of a join.
+ *
+ *   copied    CASE WHEN ‹test of code› THEN … ELSE code END
+ *   computed  list_transform([f(code)], lambda v: CASE WHEN ‹test of v› THEN … ELSE v END)[1]
+ *
  * @param others The expressions that further names in the SQL stand for.
  */
 export async function usedInCheck(
-  x: Expression,
+  operand: Expression,
   use: (value: string) => string,
   binder: Binder,
   others: Readonly<Record<string, Expression>> = {},
 ): Promise<Expression> {
-  const isCopied = !binder.callsUdf(x) && ownExpressions(x).every(isCopyable)
+  const isCopied = !binder.callsUdf(operand) && ownExpressions(operand).every(isCopyable)
   const sql = isCopied ? use('x') : `list_transform([x], lambda v: ${use('v')})[1]`
-  return withColumns(await binder.expression(sql), { ...others, x })
+  return withColumns(await binder.expression(sql), { ...others, x: operand })
 }
 
 /** A cast reads a JSON string without its quotes. */

@@ -9,7 +9,10 @@ import { typeIn, type QueryPart } from '../parser/type-probe.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { marked } from './result-instants.ts'
 
-/** The types of a query's operands: from their lineage where that is certain, and otherwise from DuckDB. */
+/**
+ * The types of a query's operands. They come from an operand's *lineage*, which lists the columns and constants that flow into
+ * it, where that is certain. Otherwise a *probe* asks DuckDB.
+ */
 export class OperandTypes {
   readonly #query: CheckedQuery
   #resolved: QueryLineage | undefined

@@ -52,7 +52,13 @@ export function normalized(query: Query): Query {
   return query
 }
 
-/** Undefined if the expression has that form already. */
+/**
+ * The planner's form of an expression. Undefined if it has that form already.
+ *
+ *   NOT a = b    →  a <> b
+ *   true         →  CAST('t' AS BOOLEAN)
+ *   if(a, b, c)  →  CASE WHEN a THEN b ELSE c END
+ */
 function plainForm(expression: Expression): Expression | undefined {
   if (expression.type === 'OPERATOR_NOT') return negated(expression.children[0]!)
   if (expression.class === 'CONSTANT') {
@@ -103,7 +109,7 @@ function isFlat(query: Query): query is FlatSetOperation {
   return query.type === 'SET_OPERATION_NODE' && 'children' in query
 }
 
-/** Those of nested unions of the same kind too, so that all operands together decide the types of the columns. */
+/** The operands of a set operation. Those of nested unions of the same kind too, so that all operands together decide the types of the columns. */
 export function operandsOf(operation: SetOperation): Query[] {
   const operands = isFlat(operation) ? operation.children : [operation.left, operation.right]
   if (!operation.setop_type.startsWith('UNION')) return operands

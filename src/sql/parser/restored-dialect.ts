@@ -42,17 +42,20 @@ export function mayNeedRestoring(tokens: readonly Token[], { udfs }: Binder): bo
   const has = (
     test: (before: Token | undefined, token: Token, after: Token | undefined) => boolean,
   ): boolean => tokens.some((token, at) => test(tokens[at - 1], token, tokens[at + 1]))
+  // SELECT id AS id, (SELECT …) … GROUP BY …
+  const mayHaveNeedlessAlias = (): boolean =>
+    has((_, token) => isWord(token, 'group')) &&
+    has((column, token, alias) => isWord(token, 'as') && column?.value === alias?.value) &&
+    has(
+      (before, open, first) =>
+        isSign(open, '(') && isWord(first, 'select') && !isWord(before, 'from', 'join', 'as'),
+    )
   return (
     calls(['concat_ws', ...SERIES]) ||
     (calls(['try']) && calls(UNDEFINED_FOR.keys())) ||
     (called.has('over') && calls(udfs.map(({ name }) => name.toLowerCase()))) ||
     (calls(SELF_ORDERED) && calls(RANDOM_FUNCTIONS)) ||
-    (has((_, token) => isWord(token, 'group')) &&
-      has((column, token, alias) => isWord(token, 'as') && column?.value === alias?.value) &&
-      has(
-        (before, open, first) =>
-          isSign(open, '(') && isWord(first, 'select') && !isWord(before, 'from', 'join', 'as'),
-      ))
+    mayHaveNeedlessAlias()
   )
 }
 
@@ -66,17 +69,19 @@ export async function restoreDialect(tree: Query, binder: Binder): Promise<boole
   // Inner queries and expressions come first, because a wrapper copies its value.
   for (const query of queriesIn(tree).toReversed()) {
     if (dropNeedlessAliases(query)) hasChanged = true
-    const own = ownExpressions(Object.values(query))
-    const windows = own.filter(each => each.class === 'WINDOW').filter(each => hasRandomOrder(each, binder))
-    const wrappers = new Map([...own.flatMap(guardsInTry), ...own.flatMap(joinedTexts)])
-    const keys = own.flatMap(each => udfKeysOf(each, binder))
+    const expressions = ownExpressions(Object.values(query))
+    const windows = expressions
+      .filter(each => each.class === 'WINDOW')
+      .filter(each => hasRandomOrder(each, binder))
+    const wrappers = new Map([...expressions.flatMap(guardsInTry), ...expressions.flatMap(joinedTexts)])
+    const keys = expressions.flatMap(each => udfKeysOf(each, binder))
     if (windows.length + wrappers.size + keys.length === 0) continue
     hasChanged = true
     await pinChangingNames(query, new Set([...windows, ...wrappers.keys(), ...keys]), binder)
-    for (const x of own.toReversed()) {
-      if (x.class === 'WINDOW' && windows.includes(x)) replaceNode(x, withOwnOrder(x))
-      const sql = wrappers.get(x)
-      if (sql !== undefined) replaceNode(x, withColumns(await binder.expression(sql), { x }))
+    for (const node of expressions.toReversed()) {
+      if (node.class === 'WINDOW' && windows.includes(node)) replaceNode(node, withOwnOrder(node))
+      const sql = wrappers.get(node)
+      if (sql !== undefined) replaceNode(node, withColumns(await binder.expression(sql), { x: node }))
     }
     for (const key of keys) replaceNode(key, forTry(key, binder))
   }
@@ -118,16 +123,16 @@ function dropNeedlessAliases(query: Query): boolean {
 }
 
 /**
- * DuckDB knows all udfs as volatile, and refuses such keys of a window. So these keys call their twins.
+ * DuckDB knows all udfs as volatile, and refuses such keys of a window. So these keys call copies that are not declared volatile.
  *
  *   OVER (PARTITION BY host(url))  →  OVER (PARTITION BY __udf_try_host(…))
  */
 function udfKeysOf(window: Expression, binder: Binder): Expression[] {
   if (window.class !== 'WINDOW' || binder.udfs.length === 0) return []
-  const hasTwin = (call: Expression): boolean =>
+  const hasStableCopy = (call: Expression): boolean =>
     binder.udfs.some(({ name }) => name === TRY_PREFIX + calledName(call))
   const keys = [...window.partitions, ...window.orders.map(({ expression }) => expression)]
-  return keys.filter(key => expressionsIn(key).some(hasTwin))
+  return keys.filter(key => expressionsIn(key).some(hasStableCopy))
 }
 
 function hasRandomOrder(window: WindowCall, binder: Binder): boolean {
@@ -166,9 +171,11 @@ function guardsInTry(expression: Expression): Wrapper[] {
     if (condition === undefined) return []
     const given = argumentsOf(call)
     const isBase = (at: number): boolean => at === 0 && given.length === 2
-    return given.flatMap((x, at): Wrapper[] => {
+    return given.flatMap((argument, at): Wrapper[] => {
       const fails = `${condition}${isBase(at) ? ' OR x = 1' : ''}`.replaceAll('x', 'CAST(x AS DOUBLE)')
-      return isGuard(x) ? [] : [[x, `CASE WHEN ${fails} THEN CAST('${OUTSIDE_DOMAIN}' AS DOUBLE) ELSE x END`]]
+      return isGuard(argument)
+        ? []
+        : [[argument, `CASE WHEN ${fails} THEN CAST('${OUTSIDE_DOMAIN}' AS DOUBLE) ELSE x END`]]
     })
   })
 }
@@ -185,10 +192,10 @@ function isGuard(value: Expression): boolean {
  */
 function joinedTexts(call: Expression): Wrapper[] {
   if (calledName(call) !== 'concat_ws') return []
-  const mayBeList = (x: Expression): boolean =>
-    x.class !== 'CONSTANT' && x.type !== 'OPERATOR_UNPACK' && !isCastToText(x)
+  const mayBeList = (argument: Expression): boolean =>
+    argument.class !== 'CONSTANT' && argument.type !== 'OPERATOR_UNPACK' && !isCastToText(argument)
   return argumentsOf(call)
     .slice(1)
     .filter(mayBeList)
-    .map(x => [x, 'CAST(x AS VARCHAR)'])
+    .map(argument => [argument, 'CAST(x AS VARCHAR)'])
 }

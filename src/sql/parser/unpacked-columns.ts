@@ -3,7 +3,7 @@ import { argumentsOf, functionCall, itemName, operation, select, withArguments }
 import { ifDistributable } from './not-distributable.ts'
 import { copied, ownExpressions, queriesIn, rewritten, type Expression, type Query } from './tree.ts'
 
-/** The planner's trees do not show how a call was written. These nearly always come from special syntax. */
+/** The planner's trees do not show how a call was written. These nearly always come from special syntax, such as `[a, b]` or `(a, b)`. */
 const USUALLY_SPECIAL = new Set(['list_value', 'row', 'trim', 'substring'])
 
 /**
@@ -13,20 +13,21 @@ const USUALLY_SPECIAL = new Set(['list_value', 'row', 'trim', 'substring'])
 export async function nameUnpackedColumns(tree: Query, binder: Binder): Promise<void> {
   for (const query of queriesIn(tree).toReversed()) {
     if (query.type !== 'SELECT_NODE') continue
-    const columnsOf = async (star: Expression): Promise<Expression[]> => {
+    const expandStar = async (star: Expression): Promise<Expression[]> => {
       const row = functionCall('row', [operation('OPERATOR_UNPACK', [star])])
       const [column] = await binder.describe({ ...select([row], query.from_table), cte_map: tree.cte_map })
       return argumentsOf(await binder.expression(column!.name))
     }
     for (const item of query.select_list)
       if (item.alias === '' && ownExpressions(item).some(isUnpack))
-        item.alias = (await ifDistributable(() => nameOf(copied(item), columnsOf, binder))) ?? ''
+        item.alias = (await ifDistributable(() => nameAfterUnpacking(copied(item), expandStar, binder))) ?? ''
   }
 }
 
-async function nameOf(
+/** @param item A copy, in which each `*COLUMNS(…)` is replaced by its columns. */
+async function nameAfterUnpacking(
   item: Expression,
-  columnsOf: (star: Expression) => Promise<Expression[]>,
+  expandStar: (star: Expression) => Promise<Expression[]>,
   binder: Binder,
 ): Promise<string> {
   for (const call of ownExpressions(item).toReversed()) {
@@ -36,7 +37,7 @@ async function nameOf(
     for (const operand of argumentsOf(call)) {
       const star = isUnpack(operand) && ownExpressions(operand).find(each => each.class === 'STAR')
       if (!star) operands.push(operand)
-      for (const column of star ? await columnsOf(star) : []) {
+      for (const column of star ? await expandStar(star) : []) {
         const value = rewritten(argumentsOf(operand)[0]!, each => (each === star ? column : undefined))
         operands.push({ ...value, alias: call.class === 'FUNCTION' ? itemName(column) : '' })
       }

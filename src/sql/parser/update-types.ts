@@ -10,7 +10,13 @@ const NEUTRAL_LISTS = [
   CHANGE_TYPES,
 ]
 
-/** Whether a query names a `_change_type` of updates, other than in a list that is right without them. */
+/**
+ * A table's changes have updates only if its keys are known. Otherwise an update is a delete and an insert. This tells whether
+ * a query would notice:
+ *
+ *   _change_type = 'update_postimage'               yes
+ *   _change_type IN ('insert', 'update_postimage')  no
+ */
 export function needsUpdates(tree: Query | undefined, parameters: ReadonlyMap<string, unknown>): boolean {
   let isNeeded = false
   walk(tree, node => {
@@ -18,12 +24,13 @@ export function needsUpdates(tree: Query | undefined, parameters: ReadonlyMap<st
       const types = valuesIn(node, parameters).intersection(CHANGE_TYPES)
       if (NEUTRAL_LISTS.some(list => list.symmetricDifference(types).size === 0)) return false
     }
-    isNeeded ||= ownValues(node, parameters).some(value => UPDATE_TYPES.has(value))
+    isNeeded ||= constantValues(node, parameters).some(value => UPDATE_TYPES.has(value))
     return true
   })
   return isNeeded
 }
 
+/** `a IN (…)`, `a = … OR a = …`, `[…]`, or a parameter. */
 function isList(node: Expression): boolean {
   if (node.type === 'CONJUNCTION_OR') return node.children.every(({ type }) => type === 'COMPARE_EQUAL')
   return (
@@ -35,12 +42,12 @@ function isList(node: Expression): boolean {
 
 function valuesIn(tree: Expression, parameters: ReadonlyMap<string, unknown>): Set<unknown> {
   const values = new Set<unknown>()
-  walk(tree, node => ownValues(node, parameters).forEach(value => values.add(value)))
+  walk(tree, node => constantValues(node, parameters).forEach(value => values.add(value)))
   return values
 }
 
 /** The value of a constant or a parameter, or its items if it is a list. */
-function ownValues(node: object, parameters: ReadonlyMap<string, unknown>): unknown[] {
+function constantValues(node: object, parameters: ReadonlyMap<string, unknown>): unknown[] {
   if (isExpression(node)) return [parameters.get(parameterOf(node))].flat()
   return 'value' in node ? [node.value].flat() : []
 }

@@ -26,9 +26,10 @@ export async function peersOfQuery(
     passesRows: hasWindow || !isReduced(query, functions),
   }
   const fewer = peersOfShortQuery(work, workers, tuning)
-  return fewer !== workers && (await followsItsScans(query, planning)) ? fewer : workers
+  return fewer !== workers && (await costsOnlyItsScans(query, planning)) ? fewer : workers
 }
 
+/** Whether a LIMIT or an aggregation leaves few of the query's rows. */
 function isReduced(query: Query, functions: Functions): boolean {
   if (query.modifiers.some(({ type }) => type === 'LIMIT_MODIFIER')) return true
   if (query.type !== 'SELECT_NODE') return false
@@ -51,7 +52,7 @@ function belowTotals(query: Query, functions: Functions): Expression[] | undefin
 }
 
 /** Whether the query's time grows with the rows and bytes that it reads, and with nothing else. */
-async function followsItsScans(query: Query, planning: PlannerContext): Promise<boolean> {
+async function costsOnlyItsScans(query: Query, planning: PlannerContext): Promise<boolean> {
   const { binder, functions } = planning
   const expressions = expressionsIn(query)
   const isCostly = (belowTotals(query, functions) ?? expressions).some(
@@ -67,6 +68,7 @@ async function followsItsScans(query: Query, planning: PlannerContext): Promise<
     return false
   for (const each of expressions) {
     if (each.class !== 'SUBQUERY' || tablesIn(each.subquery).some(table => keyed.has(table))) continue
+    // A subquery that does not bind by itself is correlated.
     if (!(await binder.binds(each.subquery.node))) return false
   }
   return true

@@ -71,6 +71,7 @@ export class QuerySteps {
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks, and the warnings about columns, that have been reported. */
   readonly #warned = new Set<string>()
+  /** The query is so short that it runs on a part of the mesh. */
   #isShort = false
 
   constructor(
@@ -117,7 +118,7 @@ export class QuerySteps {
     const peers = this.#isForCaller ? await peersOfQuery(tree, placed, planning) : workers
     this.#isShort = peers !== workers
     const last = await planQuery(tree, { ...planning, workers: peers }, placed)
-    const scan = scanOf(tree, functions)
+    const scan = scanTraits(tree, functions)
     if (!this.#isShort) return { ...(await this.finished(last)), ...scan }
     const named = { ...last, rules: ['fewer-peers', ...(last.rules ?? [])] }
     return { ...(await this.finished(named)), ...scan, forCaller: { clocks: query.clocks } }
@@ -144,11 +145,11 @@ export class QuerySteps {
 
   /** Listing the functions takes longer than many a small query, so it waits until RDD functions read many of its rows. */
   async #finishedSmall(step: Step, { tree, binder, clocks }: TreeWithTables): Promise<Planned> {
-    const planned: Planned = { ...(await this.finished(step)), ...scanOf(tree), isSmall: true }
+    const planned: Planned = { ...(await this.finished(step)), ...scanTraits(tree), isSmall: true }
     if (planned.isRowWise || !isWorthDividing(step)) return planned
     return this.#isForCaller
       ? { ...planned, forCaller: { clocks } }
-      : { ...planned, ...scanOf(tree, await Functions.of(binder)) }
+      : { ...planned, ...scanTraits(tree, await Functions.of(binder)) }
   }
 
   /** Gives the catalog the row groups, columns and fields that the query needs of each table. */
@@ -237,7 +238,7 @@ export class QuerySteps {
 }
 
 /** @param functions Small queries are planned without them. */
-function scanOf(tree: Query, functions?: Functions): Pick<Planned, 'scan' | 'isRowWise'> {
+function scanTraits(tree: Query, functions?: Functions): Pick<Planned, 'scan' | 'isRowWise'> {
   if (tree.type === 'SELECT_NODE' && isScanQuery(tree, functions)) return { scan: tree, isRowWise: true }
   return isRowWise(tree, functions) ? { isRowWise: true } : {}
 }

@@ -35,37 +35,38 @@ export function isRowWise(query: Query, functions: Functions | undefined): boole
 
 /** Whether a step reads enough of one table for several partitions. */
 export function isWorthDividing(step: Step): boolean {
-  return wantedBy(step) !== undefined
+  return wantedPartitions(step) !== undefined
 }
 
 /** Divides the step of a row-wise query. A table of more than 256 MiB keeps its plan, which has a task for every worker. */
 export function dividedForFunctions(step: Step): Step {
-  const wanted = wantedBy(step)
+  const wanted = wantedPartitions(step)
   if (wanted === undefined) return step
   const { count, input } = wanted
   const all = input.splits.flat()
   const weigh = ({ start, end, rows = end - start }: InputSplit): number => rows
-  const share = all.reduce((sum, split) => sum + weigh(split), 0) / count
+  const weightPerPartition = all.reduce((sum, split) => sum + weigh(split), 0) / count
   const piecesMax = piecesMaxOf(input)
   const pieces = all.flatMap(split => {
     const { rows = 0, isRowGroup = false } = split
-    const parts = Math.min(Math.floor(rows / share), piecesMax)
+    const parts = Math.min(Math.floor(rows / weightPerPartition), piecesMax)
     return isRowGroup && parts > 1 ? piecesOf(split, rows, parts) : [split]
   })
   const splits = evenRuns(pieces, count, weigh)
   if (splits.length === 1) return step
-  const { peers: _peers, ...view } = input
+  const { peers: _peers, ...unplaced } = input
   const what = step.how === 'whole' ? 'the rows for RDD functions' : step.what
   return {
     ...step,
     how: 'in place',
     what,
     parts: splits.length,
-    inputs: [{ ...view, splits, isLinear: true }],
+    inputs: [{ ...unplaced, splits, isLinear: true }],
   }
 }
 
-function wantedBy({ inputs }: Step): { count: number; input: ScanInput } | undefined {
+/** Undefined if the step keeps its plan: it reads anything but one plain table, or is too small or too large to divide. */
+function wantedPartitions({ inputs }: Step): { count: number; input: ScanInput } | undefined {
   const [input, other] = inputs
   if (input === undefined || other || !('splits' in input) || input.hash || input.where) return undefined
   // Values that compress very well are still much work.

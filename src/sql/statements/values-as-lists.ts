@@ -81,7 +81,8 @@ function listOf(constants: readonly Constant[]): { values: SqlValue[]; cast: str
 /** Decimals and integers, in a type that has the most digits of each on either side of the point. */
 function decimalsOf(constants: readonly Constant[]): ReturnType<typeof listOf> {
   const values: (string | null)[] = []
-  let [wholeDigits, scale] = [0, 0]
+  let wholeDigits = 0
+  let scale = 0
   for (const constant of constants) {
     if (constant.kind === 'integer' || constant.kind === 'decimal') {
       wholeDigits = Math.max(wholeDigits, constant.wholeDigits)

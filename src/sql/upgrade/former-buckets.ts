@@ -16,6 +16,9 @@ import { mentionsKind } from '../parser/tree.ts'
  *
  * DuckDB 2.0 normalizes an interval by rounding down, where 1.5 rounds towards zero, so `hash` and `normalized_interval` differ
  * once a part is negative. Those are restored. The other types that it hashes differently are rare as keys, and are refused.
+ *
+ *   hash(id, span)             →  hash(id, ‹the integer whose hash is the one that span had›)
+ *   normalized_interval(span)  →  (‹span with its parts rounded towards zero›)
  */
 
 type Input = TypedFragment['inputs'][number]
@@ -56,7 +59,7 @@ const FORMER_HASHED = applying(
 )
 
 /** All tasks of a step have the same texts. The size is counted in characters. */
-const known = new LRUCache<string, string>({
+const restoredTexts = new LRUCache<string, string>({
   maxSize: 2_000_000,
   sizeCalculation: (_, key) => 200 + key.length,
 })
@@ -101,7 +104,8 @@ async function restoredExpression(
   columns: readonly TypedColumn[],
   database: Database,
 ): Promise<string> {
-  const [before, after] = ['SELECT ', ' FROM __keyed']
+  const before = 'SELECT '
+  const after = ' FROM __keyed'
   const query = await restoredQuery(before + text + after, [{ name: '__keyed', columns }], database)
   return query.slice(before.length, -after.length)
 }
@@ -117,7 +121,7 @@ async function restoredQuery(
     ({ name, columns }) => `CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS ${noRows(columns)}`,
   )
   const key = [...views, sql].join(';')
-  let restored = known.get(key)
+  let restored = restoredTexts.get(key)
   if (restored === undefined) {
     for (const view of views) await database.run(view)
     const tokens = tokensOf(sql)
@@ -130,7 +134,7 @@ async function restoredQuery(
     // DuckDB may bind a call several times.
     const distinct = new Map(edits.map(edit => [edit.start, edit])).values()
     restored = edited(sql, [...distinct, ...normalizationEdits(tokens)]).sql
-    known.set(key, restored)
+    restoredTexts.set(key, restored)
   }
   return restored
 }

@@ -80,12 +80,19 @@ function modeOf(parameters: Parameters): Mode {
 
 /** The weakest mode that meets each parameter. */
 function demandsOf(parameters: Parameters): { name: ParameterName; mode: Mode }[] {
-  const root = parameters.get('sslrootcert')
-  const flag = parameters.inUrl('sslmode') === undefined ? 'verify-full' : 'require'
+  const rootCertificate = parameters.get('sslrootcert')
+  const modeOfSslTrue = parameters.inUrl('sslmode') === undefined ? 'verify-full' : 'require'
   const byValue: [ParameterName, Record<string, Mode | undefined>][] = [
     [
       'ssl',
-      { true: flag, 1: flag, require: 'require', 'no-verify': 'no-verify', false: undefined, 0: undefined },
+      {
+        true: modeOfSslTrue,
+        1: modeOfSslTrue,
+        require: 'require',
+        'no-verify': 'no-verify',
+        false: undefined,
+        0: undefined,
+      },
     ],
     ['requiressl', { 1: 'require', 0: undefined }],
     ['sslaccept', { strict: 'verify-full', accept_invalid_certs: undefined }],
@@ -97,8 +104,8 @@ function demandsOf(parameters: Parameters): { name: ParameterName; mode: Mode }[
     return mode === undefined ? [] : [{ name, mode }]
   })
   // Anyone can get a certificate from the system's authorities, so only its name proves something.
-  if (root === 'system') demands.push({ name: 'sslrootcert', mode: 'verify-full' })
+  if (rootCertificate === 'system') demands.push({ name: 'sslrootcert', mode: 'verify-full' })
   if (parameters.get('sslcrl') !== undefined)
-    demands.push({ name: 'sslcrl', mode: root === undefined ? 'verify-full' : 'verify-ca' })
+    demands.push({ name: 'sslcrl', mode: rootCertificate === undefined ? 'verify-full' : 'verify-ca' })
   return demands
 }

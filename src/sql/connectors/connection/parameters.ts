@@ -4,6 +4,7 @@ import { nameDistance } from '../../../base/name-distance.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 
 /**
+ * Matches `postgres://user:password@host:5432/dbname?query`, in which each part is optional, and the host may be `[::1]`.
  * An unescaped `/`, `?` or `#` in a password leaves an `@` behind the host, so no part of it passes for a name. A second `?`
  * would hide the parameter after it in the value before it.
  */
@@ -93,7 +94,10 @@ export class Parameters {
     this.#ofVariables = new Map(
       Object.entries(VARIABLES).map(([name, variable]) => [name, variable && process.env[variable]]),
     )
-    const faults = new Set([...this.#unsupported(), ...unknown(pairs.query.map(([name]) => name))])
+    const faults = new Set([
+      ...this.#unsupported(),
+      ...unknownParameterFaults(pairs.query.map(([name]) => name)),
+    ])
     if (faults.size > 0) throw this.refusal([...faults].join('; '))
   }
 
@@ -134,7 +138,7 @@ export class Parameters {
   }
 }
 
-function* unknown(names: readonly string[]): Generator<string> {
+function* unknownParameterFaults(names: readonly string[]): Generator<string> {
   const secretAt = names.findIndex(name => SECRET_NAME.test(name))
   for (const [at, name] of names.entries()) {
     if (Object.hasOwn(VARIABLES, name) || Object.hasOwn(UNSUPPORTED, name)) continue

@@ -17,38 +17,45 @@ import type { Position } from './mirror-position.ts'
 
 const READING_ROLE = 'the role, or to the owner of a view that reads the table'
 
-/** Refuses a refresh that would delete rows which their source still has. */
+/**
+ * Refuses a refresh that would delete rows which their source still has. It compares the mirror's recorded *origin*, which is
+ * the server, the tables and their row security, with the present one.
+ */
 export class MirrorGuard {
   readonly #target: string
   readonly #table: Snapshot | undefined
-  readonly #accepts: boolean
+  readonly #mayReplace: boolean
   /** Releases before 0.9.0 recorded no row security, and 0.7.0 no origin. Such a mirror takes the present state. */
-  readonly #known: (KnownOrigin & Partial<Origin>) | undefined
+  readonly #recorded: (KnownOrigin & Partial<Origin>) | undefined
 
-  /** @param accepts The option `replace`. */
-  constructor(target: string, table: Snapshot | undefined, last: Position | undefined, accepts: boolean) {
+  /** @param mayReplace The option `replace`. */
+  constructor(target: string, table: Snapshot | undefined, last: Position | undefined, mayReplace: boolean) {
     this.#target = target
     this.#table = table
-    this.#accepts = accepts
+    this.#mayReplace = mayReplace
     const json = table?.metadata.configuration[MIRROR_ORIGIN]
-    const recorded = orUndefined(() => origin.parse(JSON.parse(json ?? '')))
-    this.#known = recorded ?? (last?.origin && { ...last.origin, addresses: [last.origin.address] })
+    const inProperty = orUndefined(() => origin.parse(JSON.parse(json ?? '')))
+    this.#recorded = inProperty ?? (last?.origin && { ...last.origin, addresses: [last.origin.address] })
   }
 
   /** @returns what the mirror records from now on @throws POSTGRES_FAILED */
-  admit(now: PresentOrigin): Origin {
-    const known = this.#known
-    const isSame = known !== undefined && isSameServer(known, now) && hasSameTables(known, now)
+  admit(present: PresentOrigin): Origin {
+    const recorded = this.#recorded
+    const isSame =
+      recorded !== undefined && isSameServer(recorded, present) && hasSameTables(recorded, present)
     // The option accepts both changes, so the error names both.
     const reasons: string[] = []
-    if (known !== undefined && !isSame) reasons.push(otherSource(known, now))
-    const newlySecured = now.secured.filter(name => known?.secured?.includes(name) === false)
+    if (recorded !== undefined && !isSame) reasons.push(otherSource(recorded, present))
+    const newlySecured = present.secured.filter(name => recorded?.secured?.includes(name) === false)
     if (newlySecured.length > 0)
       reasons.push(
         `would lose the rows that row security has begun to hide in ${printable(newlySecured.join(', '))}: give BYPASSRLS to ${READING_ROLE}`,
       )
     this.#refuse(reasons)
-    return origin.parse({ ...now, addresses: remembered(isSame ? known.addresses : [], now.addresses) })
+    return origin.parse({
+      ...present,
+      addresses: addressesToRecord(isSame ? recorded.addresses : [], present.addresses),
+    })
   }
 
   /** Without a policy for it, a role sees no rows, and gets no error. @throws POSTGRES_FAILED */
@@ -60,7 +67,7 @@ export class MirrorGuard {
   }
 
   #refuse(reasons: readonly string[]): void {
-    if (reasons.length === 0 || this.#accepts) return
+    if (reasons.length === 0 || this.#mayReplace) return
     throw postgresFailed(
       this.#target,
       `${this.#table!.path} ${reasons.join('. It also ')}. If the change is intended, pass replace: true in one call`,
@@ -69,15 +76,15 @@ export class MirrorGuard {
   }
 }
 
-/** It stays as it is unless an address is new, because each change costs a commit. */
-function remembered(known: string[], present: string[]): string[] {
-  if (present.every(address => known.includes(address))) return known
-  return [...new Set([...present, ...known])].slice(0, CONNECTOR.originAddressesMax)
+/** The list stays as it is unless an address is new, because each change costs a commit. */
+function addressesToRecord(recorded: string[], present: string[]): string[] {
+  if (present.every(address => recorded.includes(address))) return recorded
+  return [...new Set([...present, ...recorded])].slice(0, CONNECTOR.originAddressesMax)
 }
 
-function otherSource(known: KnownOrigin, now: KnownOrigin): string {
-  const before = shownOrigin(known)
-  const after = shownOrigin(now)
+function otherSource(recorded: KnownOrigin, present: KnownOrigin): string {
+  const before = shownOrigin(recorded)
+  const after = shownOrigin(present)
   const other = before === after ? 'another database at that address' : after
   return `is a mirror of ${before}, whose rows those of ${other} would replace: give each source a table of its own`
 }

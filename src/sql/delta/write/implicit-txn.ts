@@ -13,6 +13,11 @@ import {
   type WriteTxn,
 } from './write-txn.ts'
 
+/**
+ * A stream's loop gets each batch with a `txn`, which tables record, so that a replayed batch is not written twice. A batch
+ * is *open* while the loop's body runs. If the body writes its rows without the `txn`, the batch *lends* it to that write.
+ */
+
 /** One save or statement. */
 interface Write {
   /** The paths that it has read so far. */
@@ -54,20 +59,20 @@ export class ImplicitTxn {
   async run<T>(isCumulative: boolean, write: (txn?: WriteTxn) => Promise<T>): Promise<T> {
     this.#latest = undefined
     if (!isCumulative || this.#batches.length === 0) return await write()
-    const state: Write = (this.#latest = { reads: new Set(), batches: this.#batches })
+    const current: Write = (this.#latest = { reads: new Set(), batches: this.#batches })
     let hasFailed = false
     try {
       return await running
-        .run(state, () => recordingReads(state.reads, write))
+        .run(current, () => recordingReads(current.reads, write))
         .catch((error: unknown) => {
-          if (error instanceof AlreadyWritten) return write(state.lent?.txn)
+          if (error instanceof AlreadyWritten) return write(current.lent?.txn)
           throw error
         })
     } catch (error) {
       hasFailed = true
       throw error
     } finally {
-      state.lent?.end(hasFailed)
+      current.lent?.end(hasFailed)
     }
   }
 

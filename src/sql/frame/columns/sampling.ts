@@ -17,7 +17,7 @@ import { count, rowNumber, sql as template } from './functions.ts'
 
 /** The steps that select rows at random. */
 
-/** A row draws an integer below this. */
+/** A row's *draw* is its pseudo-random integer, which is below this. */
 const DRAWS = 2 ** 53
 
 /** The fraction to sample for each value: a Map, or an object whose keys are the values as text. */
@@ -29,7 +29,7 @@ export function randomSample(fraction: number): UnaryOperation {
 }
 
 export function seededSample(fraction: number, seed: unknown): UnaryOperation {
-  return drawing(seedOf('sample', seed), draw => sql`(${draw} < ${boundOf(fraction)})`)
+  return drawing(checkedSeed('sample', seed), draw => sql`(${draw} < ${drawsBelow(fraction)})`)
 }
 
 /** Each row draws the same number for all parts, and each part has its own range of them. */
@@ -39,8 +39,8 @@ export function randomSplit(weights: readonly number[], givenSeed: unknown): Una
   const ends = areWeights ? weights.map(weight => (total += weight)) : []
   const expected = 'a list of weights from 0 on that are not all 0, such as [0.8, 0.2]'
   checkArgument(total > 0 && Number.isFinite(total), 'randomSplit', expected, weights)
-  const seed = seedOf('randomSplit', givenSeed)
-  const bounds = [0, ...ends.map(end => boundOf(end / total))]
+  const seed = checkedSeed('randomSplit', givenSeed)
+  const bounds = [0, ...ends.map(end => drawsBelow(end / total))]
   return ends.map((_, at) =>
     drawing(seed, draw => sql`(${draw} BETWEEN ${bounds[at]!} AND ${bounds[at + 1]! - 1})`),
   )
@@ -55,12 +55,12 @@ export function sampleBy(name: string, fractions: StratumFractions<unknown>, see
   checkArgument(isValid, 'sampleBy', expected, fractions)
   const isDrawn = (draw: Sql, [column, ...values]: readonly Term[]): Sql => {
     const branches = values.map(
-      (value, at) => sql`WHEN ${isInStratum(name, column!, value)} THEN ${boundOf(strata[at]![1])}`,
+      (value, at) => sql`WHEN ${isInStratum(name, column!, value)} THEN ${drawsBelow(strata[at]![1])}`,
     )
     const bound = strata.length === 0 ? 0 : sql`CASE ${separated(branches, ' ')} ELSE 0 END`
     return sql`(${draw} < ${bound})`
   }
-  return drawing(seedOf('sampleBy', seed), isDrawn, [
+  return drawing(checkedSeed('sampleBy', seed), isDrawn, [
     columnNode(name),
     ...strata.map(([value]) => nodeOf(value)),
   ])
@@ -70,11 +70,11 @@ export function sampleBy(name: string, fractions: StratumFractions<unknown>, see
 function isInStratum(name: string, column: Term, key: Term): Sql {
   const refusal = (has: string): Error =>
     sqlInvalid(
-      `sampleBy() has a fraction for ${inspect(valueOf(key))}, but column "${name}" has ${has}. For NULL, pass a Map with the key null`,
+      `sampleBy() has a fraction for ${inspect(parameterValue(key))}, but column "${name}" has ${has}. For NULL, pass a Map with the key null`,
     )
   if (key.shape === 'null' || isUntyped(column.shape)) return sql`${column} IS NOT DISTINCT FROM ${key}`
   if (isNumber(column.shape)) {
-    const number = numberOf(key)
+    const number = keyAsNumber(key)
     if (number === undefined) throw refusal('numbers')
     const isWhole = typeof number === 'bigint' || Number.isInteger(number)
     if (!isWhole && asDecimalShape(column.shape)?.scale === 0) throw refusal('whole numbers')
@@ -83,7 +83,7 @@ function isInStratum(name: string, column: Term, key: Term): Sql {
     return sql`${column} = ${column.shape === 'float' ? sql`cast_to_type(${constant}, ${column})` : constant}`
   }
   if (isNumber(key.shape)) throw refusal('no numbers')
-  const value = valueOf(key)
+  const value = parameterValue(key)
   if (column.shape === 'text' && key.shape !== 'text') throw refusal('texts')
   if (types.isDate(value) && column.shape === 'date' && !isDay(value))
     throw refusal('days, which are at midnight UTC')
@@ -96,20 +96,20 @@ function isInStratum(name: string, column: Term, key: Term): Sql {
   return sql`${column} = ${constantLike(column, key)}`
 }
 
-function valueOf({ sql: node }: Term): SqlValue | undefined {
+function parameterValue({ sql: node }: Term): SqlValue | undefined {
   return node.kind === 'parameter' ? node.value : undefined
 }
 
 /** The keys of an object are texts, also for a column of numbers. */
-function numberOf(key: Term): number | bigint | undefined {
-  const value = valueOf(key)
+function keyAsNumber(key: Term): number | bigint | undefined {
+  const value = parameterValue(key)
   if (typeof value === 'number' || typeof value === 'bigint') return value
   if (typeof value !== 'string') return undefined
   const number = /^-?\d+$/.test(value) ? BigInt(value) : Number(value)
   return String(number) === value ? number : undefined
 }
 
-function seedOf(method: string, seed: unknown = Math.floor(Math.random() * DRAWS)): number {
+function checkedSeed(method: string, seed: unknown = Math.floor(Math.random() * DRAWS)): number {
   checkArgument(
     typeof seed === 'number' && Number.isSafeInteger(seed),
     method,
@@ -119,18 +119,24 @@ function seedOf(method: string, seed: unknown = Math.floor(Math.random() * DRAWS
   return seed
 }
 
-function hashOf(values: readonly ExpressionNode[]): ExpressionNode {
+function hashCall(values: readonly ExpressionNode[]): ExpressionNode {
   return callNode('hash', values, terms => ({ sql: sql`hash(${separated(terms)})`, shape: 'bigint' }))
 }
 
-function boundOf(fraction: number): number {
+/** The limit below which this fraction of all draws lies. */
+function drawsBelow(fraction: number): number {
   return Math.round(fraction * DRAWS)
 }
 
 /**
  * Selects rows by their hash, since their partitions and order depend on the mesh. Equal rows are numbered, so that each
  * has a chance of its own. The hash includes the number of rows, or a sample of a sample would keep all or none of them.
- * @param isDrawn Gets a row's number and the values of `operands`.
+ *
+ *   __hash = hash(count(*) OVER (), ‹all columns›)
+ *   copy   = row_number() OVER (PARTITION BY __hash ORDER BY …)
+ *   draw   = hash(xor(hash(xor(__hash, hash('seed 7'))), copy)) >> 11
+ *
+ * @param isDrawn Gets a row's draw and the values of `operands`.
  */
 function drawing(
   seed: number,
@@ -157,8 +163,8 @@ function drawing(
       const orderBy = [long.length === 0 ? hash : signs, ...nested].map(key => new Expr(key))
       const copy = nodeOf(rowNumber().over({ partitionBy: new Expr(hash), orderBy }))
       const added: NamedNodes = [
-        [hash.name, hashOf([nodeOf(count().over()), ...withShape(() => true)])],
-        [signs.name, hashOf([nodeOf(0), ...long.map(node => nodeOf(new Expr<number>(node).lt(0)))])],
+        [hash.name, hashCall([nodeOf(count().over()), ...withShape(() => true)])],
+        [signs.name, hashCall([nodeOf(0), ...long.map(node => nodeOf(new Expr<number>(node).lt(0)))])],
       ]
       return [
         { op: 'withColumns', columns: added },

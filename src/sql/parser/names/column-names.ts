@@ -30,6 +30,7 @@ export function unnamedItems(query: Query): Expression[] {
   return items.flat().filter(item => item.alias === '' && !isNamedByColumns(item))
 }
 
+/** `price`, `#2`, `*` and `max(COLUMNS(*))` take the names of columns. `count(t.*)` does not. */
 function isNamedByColumns(item: Expression): boolean {
   if (item.class === 'COLUMN_REF' || item.class === 'POSITIONAL_REFERENCE') return true
   const parts = ownExpressions(item)
@@ -58,6 +59,7 @@ export function columnNames(
   return names
 }
 
+/** The stage of the query from which release 0.8 took an item's name: its text, the planner's tree, or that tree parsed again. */
 function spellingOf(item: Expression, callsUdf: (tree: Expression) => boolean): Spelling {
   const parts = expressionsIn(item)
   if (parts.some(each => calledName(each) === 'getvariable')) return 'printed'

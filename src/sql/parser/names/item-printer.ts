@@ -6,7 +6,7 @@ import { argumentsAt, isSign, isWord } from '../tokens.ts'
 import type { ComparisonType, Expression, ExpressionOf, FunctionCall, WindowCall } from '../tree.ts'
 import { quotedIfNeeded } from './keywords.ts'
 import { clauseText, listText, orderText, queryText, type ExpressionPrinter } from './query-text.ts'
-import { itemId, typeText } from './value-text.ts'
+import { innermostTypeId, typeText } from './type-text.ts'
 import type { WrittenText } from './written-text.ts'
 
 /**
@@ -140,7 +140,7 @@ export class ItemPrinter implements ExpressionPrinter {
     if (!this.isAsWritten || at === undefined) return typeText(cast.cast_type, this.#spelling === 'reparsed')
     // The tree has filled in or dropped the parameters of these types.
     const text = typeText(cast.cast_type, true)
-    const name = WITH_PARAMETERS.get(itemId(cast.cast_type))
+    const name = WITH_PARAMETERS.get(innermostTypeId(cast.cast_type))
     if (name === undefined) return text
     const { tokens } = this.#written
     const isCall = isWord(tokens[at], 'cast', 'try_cast')
@@ -211,6 +211,7 @@ export class ItemPrinter implements ExpressionPrinter {
     if (name === 'count' && first?.class === 'STAR' && !first.columns)
       return this.text({ ...call, function_name: 'count_star', children: [] })
     if (name === 'getvariable' && !this.isAsWritten) return `$${parameterOf(call)}`
+    // list(a ORDER BY a) was named as a list_sort of list(a).
     const [key, otherKey] = order.orders
     if (
       name === 'list' &&
@@ -235,11 +236,13 @@ export class ItemPrinter implements ExpressionPrinter {
   #arguments(call: FunctionCall): string[] {
     const { function_name: name, children } = call
     const isMadeUp = (each: Expression): boolean => this.#written.indexOf(each) === undefined
+    // EXTRACT(years FROM d) has the arguments 'year' and d.
     if (name === 'date_part' && isWord(this.#written.tokenOf(call), 'extract')) {
       const isQuoted = this.#written.tokenOf(call, 2)?.kind !== 'word'
       const [, unit] = (!isQuoted && UNITS.exec(folded(String(constantValue(children[0]))))) || []
       return [this.text(unit ? constant(unit) : children[0]!), this.text(children[1]!)]
     }
+    // SUBSTRING(s FOR n) has the arguments s, 1 and CAST(n AS INTEGER).
     if (name === 'substring' && children.length === 3 && isWord(this.#written.tokenOf(call), name)) {
       const [text, start, length] = children.map(each => this.text(each))
       if (start === '1' && isMadeUp(children[1]!)) return [text!, start, `CAST(${length} AS INTEGER)`]

@@ -116,7 +116,7 @@ function fromText(from: From, printer: ExpressionPrinter): string {
     aliasText(from.alias),
     names.length === 0 ? '' : `(${namesText(names)})`,
     sample
-      ? ` TABLESAMPLE ${sample.method}(${sizeOf(sample)} ${sample.is_percentage ? 'PERCENT' : 'ROWS'})`
+      ? ` TABLESAMPLE ${sample.method}(${sampleSizeText(sample)} ${sample.is_percentage ? 'PERCENT' : 'ROWS'})`
       : '',
     sample && sample.seed !== -1 ? `REPEATABLE (${JSON.stringify(sample.seed)})` : '',
   ].join('')
@@ -191,10 +191,10 @@ function joinText(join: Join, printer: ExpressionPrinter): string {
 
 function sampleText(sample: Sample): string {
   const seed = sample.seed === -1 ? '' : `, ${JSON.stringify(sample.seed)}`
-  return ` USING SAMPLE ${sizeOf(sample)}${sample.is_percentage ? '%' : ''} (${sample.method}${seed})`
+  return ` USING SAMPLE ${sampleSizeText(sample)}${sample.is_percentage ? '%' : ''} (${sample.method}${seed})`
 }
 
-function sizeOf(sample: Sample): string {
+function sampleSizeText(sample: Sample): string {
   return JSON.stringify(sample.sample_size.value)
 }
 

@@ -5,6 +5,7 @@ import { SplitText, TextShape, type ParsedText } from './text-shape.ts'
 
 /**
  * What DuckDB has answered about the shapes of earlier queries. Each of its calls costs about as much as a small query.
+ * Queries have one *shape* if they differ only in constants that decide no type, as `WHERE id = 1` and `WHERE id = 2` do.
  * The answers depend only on their keys, so they are valid for all meshes, users and versions of tables.
  */
 

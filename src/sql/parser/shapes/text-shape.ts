@@ -4,6 +4,11 @@ import { tokensOf } from '../tokens.ts'
 import { copied, expressionsIn, isExpression, walk, type Query } from '../tree.ts'
 import { isSlotValue, slotsOf, type SlotValue } from './slots.ts'
 
+/**
+ * `WHERE id = 1` and `WHERE id = 2` have the same *shape*: they differ only in a *slot*, a constant of the tree that decides no
+ * type. Each slot is linked to a *literal* of the text, so one parsed text can stand for all others of its shape.
+ */
+
 /** What DuckDB's parser makes of a text. */
 export interface ParsedText {
   /** Normalized, and without locations. It is shared, so it must not be changed. */
@@ -81,10 +86,10 @@ export class TextShape {
 
   /** @param other It has the same key. @returns undefined if it differs outside the slots */
   parse({ literals }: SplitText): ParsedText | undefined {
-    const own = this.#text.literals
+    const originals = this.#text.literals
     const links = this.#literalsOfSlots
     const linked = new Set(links)
-    if (literals.some(({ value }, at) => !linked.has(at) && value !== own[at]!.value)) return undefined
+    if (literals.some(({ value }, at) => !linked.has(at) && value !== originals[at]!.value)) return undefined
     const tree = copied(this.#parsed.tree)
     for (const [index, slot] of slotsOf(tree).entries()) {
       const at = links[index]
@@ -93,14 +98,16 @@ export class TextShape {
     return { tree, written: () => this.#written(literals) }
   }
 
+  /** The parser's tree for a text with other literals. Their lengths differ, which moves the locations after them. */
   #written(literals: readonly Literal[]): Query {
-    const own = this.#text.literals
+    const originals = this.#text.literals
     const tree = this.#parsed.written()
     walk(tree, node => {
       if (!('query_location' in node) || typeof node.query_location !== 'number') return
       const location = node.query_location
-      const at = own.findLastIndex(literal => literal.location <= location)
-      const [before, after] = [own[at], literals[at]]
+      const at = originals.findLastIndex(literal => literal.location <= location)
+      const before = originals[at]
+      const after = literals[at]
       if (before === undefined || after === undefined) return
       const isLiteral = before.location === location
       node.query_location = isLiteral ? after.location : location + endOf(after) - endOf(before)

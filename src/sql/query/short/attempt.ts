@@ -13,14 +13,14 @@ import { ATTEMPT, FETCHES } from './limits.ts'
 /** The attempt has reached a limit that the same query would reach again. */
 class OverBudget extends Error {}
 
-/** By `keyOf`. */
+/** By `queryKey`. */
 const overBudget = new LRUCache<string, true>({ max: 1_000, ttl: ATTEMPT.rememberedMs })
 let running = 0
 
 /** Runs the task of a small query in this process, with the code of a worker. */
 export function attemptOf(fragment: Fragment, inputs: readonly StoredInput[], spec: QuerySpec): Attempt {
   return async terms => {
-    const key = keyOf(fragment, inputs)
+    const key = queryKey(fragment, inputs)
     if (running >= ATTEMPT.atOnce || overBudget.has(key)) return undefined
     running++
     try {
@@ -37,7 +37,7 @@ export function attemptOf(fragment: Fragment, inputs: readonly StoredInput[], sp
   }
 }
 
-function keyOf({ sql, settings }: Fragment, inputs: readonly StoredInput[]): string {
+function queryKey({ sql, settings }: Fragment, inputs: readonly StoredInput[]): string {
   const paths = inputs.map(({ relation }) => relation.scan.table?.id ?? relation.scan.paths)
   return hash('sha256', JSON.stringify([sql, hash('sha256', settings.values), paths]))
 }

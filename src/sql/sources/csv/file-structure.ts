@@ -39,10 +39,12 @@ export async function structureOf(file: InspectedFile, context: InspectionContex
   // The only column of a file may have commas without quotes.
   const hasBareCommas = width === 1 && !given.delimiter && !given.isSaved && /^[^"\n]*,/m.test(body)
   const delimiter = (hasBareCommas && DELIMITERS.find(each => !body.includes(each))) || syntax.delimiter
-  const keepsUnused =
+  const keepsUnusedColumns =
     skipsEmptyRows === false || declared?.columns.some(({ name }) => /^column\d+$/.test(name))
+  // Padding and delimiters at the ends of lines are removed byte by byte, which needs a delimiter of one ASCII character.
   const isRewritable = /^[\t!-~]$/.test(delimiter) && !given.comment
-  const endsWithDelimiters = structure.endsWithDelimiters && isRewritable && !keepsUnused && !given.names
+  const endsWithDelimiters =
+    structure.endsWithDelimiters && isRewritable && !keepsUnusedColumns && !given.names
   const names = Array.from({ length: width - (endsWithDelimiters ? structure.unusedColumns : 0) }, () => '')
   const skipsDelimiterLines = skipsEmptyRows ?? (!given.isSaved && structure.header === 'yes')
   const form = {
@@ -52,6 +54,7 @@ export async function structureOf(file: InspectedFile, context: InspectionContex
     ...(skipsDelimiterLines && { skipsDelimiterLines }),
     ...(structure.isPadded && isRewritable && !given.delimiter && { isPadded: true }),
     ...(endsWithDelimiters && { endsWithDelimiters }),
+    // DuckDB would parse the quotes of a title while it skips it.
     ...(syntax.quote !== '' &&
       text.slice(0, -body.length).includes(syntax.quote) && { quotedTitleLines: skip }),
   }
@@ -63,7 +66,7 @@ async function givenStructure(
   { options, database }: InspectionContext,
 ): Promise<GivenStructure> {
   const { passed, declared, hasHeader } = options
-  const valueOf = async (...names: string[]): Promise<string | undefined> => {
+  const optionText = async (...names: string[]): Promise<string | undefined> => {
     const sql = names.map(name => passed.get(name)).find(each => each !== undefined)
     return sql && (await database.rows<[string]>(`SELECT coalesce((${sql})::VARCHAR, '')`))[0]![0]
   }
@@ -72,13 +75,13 @@ async function givenStructure(
   const keys =
     columns && `SELECT unnest(json_keys(to_json(columns))) FROM repeat(${columns}, 1) AS given(columns)`
   const schema = declared?.option === 'schema' && hasHeader === false ? declared.columns : undefined
-  const quote = await valueOf('quote')
-  const skip = await valueOf('skip')
+  const quote = await optionText('quote')
+  const skip = await optionText('skip')
   return {
-    delimiter: (await valueOf(...DELIMITER_OPTIONS))?.replace('\\t', '\t') || undefined,
+    delimiter: (await optionText(...DELIMITER_OPTIONS))?.replace('\\t', '\t') || undefined,
     quote,
-    escape: await valueOf('escape'),
-    comment: await valueOf('comment'),
+    escape: await optionText('escape'),
+    comment: await optionText('comment'),
     skip: skip === undefined ? undefined : Number(skip) || 0,
     header: hasHeader,
     names: keys ? (await database.rows<[string]>(keys)).flat() : schema?.map(({ name }) => name),

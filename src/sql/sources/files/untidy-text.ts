@@ -8,6 +8,7 @@ const SPACE = 0x20
 /** `closed` is after a quote that ends the value, unless another follows. */
 type ValueState = 'start' | 'plain' | 'quoted' | 'escaped' | 'closed'
 
+/** Empties the first lines, because DuckDB would parse their quotes while it skips them. */
 export async function* withEmptiedTitle(
   text: AsyncIterable<Uint8Array>,
   lines: number,
@@ -33,7 +34,7 @@ export async function* afterLines(
 }
 
 /**
- * Removes the delimiters after the last column, and with `isPadded` the spaces around values.
+ * Removes the delimiters after the last column, and with `isPadded` the spaces around values: `a , b,,` becomes `a,b`.
  * @param quoting Its characters are ASCII.
  */
 export async function* withBareValues(
@@ -42,9 +43,9 @@ export async function* withBareValues(
   columns: number,
   isPadded: boolean,
 ): AsyncGenerator<Uint8Array, void> {
-  const [delimiter, quote, escape] = [quoting.delimiter, quoting.quote, quoting.escape].map(each =>
-    each.charCodeAt(0),
-  )
+  const delimiter = quoting.delimiter.charCodeAt(0)
+  const quote = quoting.quote.charCodeAt(0)
+  const escape = quoting.escape.charCodeAt(0)
   let state: ValueState = 'start'
   let column = 0
   // These are written only if a value follows.
@@ -69,7 +70,7 @@ export async function* withBareValues(
         if (state !== 'start') spaces++
         continue
       } else {
-        for (; delimiters > 0; delimiters--) bare[length++] = delimiter!
+        for (; delimiters > 0; delimiters--) bare[length++] = delimiter
         for (; spaces > 0; spaces--) bare[length++] = SPACE
         state = afterByte(state, byte === quote)
       }

@@ -29,7 +29,10 @@ import { formatOption } from './text-hints.ts'
 import { typeFamily } from './type-families.ts'
 import { nameOf } from './type-mismatch.ts'
 
-/** Applies the inference of notations, which `csv()` has too, to the columns of SQL's readers. */
+/**
+ * A *notation* is a way to write numbers or dates, such as `1.200,50` or `31/12/2026`. This applies the inference of notations,
+ * which `csv()` has too, to the columns of SQL's readers.
+ */
 
 export type Notations = Map<InferredColumn, Notation>
 type Values = ReadonlyMap<InferredColumn, readonly string[]>
@@ -67,17 +70,18 @@ export async function notationsOf(
   const likely = inferredFrom(examplesOf(seen), given)
   if (likely.size === 0) return likely
   const open = [...seen.keys()].filter(column => likely.has(column) || seen.get(column) === undefined)
-  const all = await classesOf(open, (_, text) => shapeOf(text), database)
+  const all = await classesOf(open, (_, text) => digitPattern(text), database)
   return inferredFrom(examplesOf(new Map([...seen, ...all])), given)
 }
 
-/** SQL that is equal for values with the same readings, which bounds the number of examples. */
-function shapeOf(text: string): string {
+/** SQL that is equal for values with the same readings, which bounds the number of examples. `4.567,80` becomes `1.111,10`. */
+function digitPattern(text: string): string {
   const blurred = (part: string): string => `translate(${part}, '23456789', '11111111')`
   return (
     `CASE WHEN NOT regexp_matches(${text}, '^.{0,40}$') OR NOT regexp_matches(${text}, '\\d') THEN '' ` +
     // Only their very digits show that 2,3 and 2,30 are the same number.
     `WHEN regexp_matches(${text}, '^\\d\\d?(,\\d0?)?$') THEN ${text} ` +
+    // The digits of a date such as 13/04/2026 tell the day from the month.
     `WHEN regexp_matches(${text}, '^\\d\\d?\\D\\d\\d?\\D') THEN left(${text}, 10) || ${blurred(`substr(${text}, 11)`)} ` +
     `ELSE ${blurred(text)} END`
   )
@@ -86,24 +90,24 @@ function shapeOf(text: string): string {
 function inferredFrom(values: Values, given: Evidence): Notations {
   const groups = Array.from(
     Map.groupBy(values.keys(), ({ sample }) => sample),
-    ([{ delimiter, isSaved = false }, own]) => {
-      const columns = own.map(column => ({
+    ([{ delimiter, isSaved = false }, ofFile]) => {
+      const columns = ofFile.map(column => ({
         name: column.column,
         values: values.get(column)!.map(value => value.trim()),
-        declared: declaredOf(column),
+        declared: declaredKind(column),
       }))
-      return { own, file: { delimiter, isSaved, columns } }
+      return { ofFile, file: { delimiter, isSaved, columns } }
     },
   )
   const others = groups.length > 1 ? commonEvidence(groups.map(({ file }) => file)) : {}
   const notations: Notations = new Map()
-  for (const { own, file } of groups)
+  for (const { ofFile, file } of groups)
     for (const [at, notation] of inferNotations(file, given, others).entries())
-      if (notation !== undefined) notations.set(own[at]!, notation)
+      if (notation !== undefined) notations.set(ofFile[at]!, notation)
   return notations
 }
 
-function declaredOf({ isDeclared, type }: InferredColumn): SampledColumn['declared'] {
+function declaredKind({ isDeclared, type }: InferredColumn): SampledColumn['declared'] {
   const family = typeFamily(type)
   if (isDeclared !== true) return undefined
   return family === undefined ? 'other' : family === 'time' ? 'date' : 'number'

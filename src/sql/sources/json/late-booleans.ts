@@ -17,7 +17,7 @@ import { leavesAt } from '../inference/value-checks.ts'
  */
 
 const CHUNK_BYTES = 64 * 1024
-/** No writer escapes such a key. */
+/** A step of a path, such as `.unit price`, whose key no writer escapes. */
 const PLAIN_KEY = /^\.([\w -]{1,200})$/
 /** Chunks overlap by more than such a key and the spaces after it. */
 const OVERLAP_BYTES = 1024
@@ -59,7 +59,7 @@ function mayHaveBoolean(path: string, checks: readonly TypedCheck[]): boolean {
   }
 }
 
-/** A pattern for what precedes the values at a path. */
+/** A pattern for what precedes the values at a path: `"price": ` for a field, and `[` or `,` for the items of a list. */
 function textBefore({ column, path }: TypedCheck): string {
   // Values that are not objects get this name, and have no key.
   if (column === 'json' && path.length === 0) return ''

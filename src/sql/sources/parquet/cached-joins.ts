@@ -13,28 +13,29 @@ interface JoinedFile {
 }
 
 /** By the key of the group. The size is counted in bytes of footers. */
-const known = new LRUCache<string, JoinedFile[]>({
+const joinedByGroup = new LRUCache<string, JoinedFile[]>({
   max: 1_000,
   maxSize: 4 * 2 ** 20,
   sizeCalculation: files => files.reduce((sum, { footer }) => sum + footer.bytes.length, 0),
 })
 
 /**
- * Takes joined Parquet files from the cache of copies, or stages them and puts them there.
- * @param way All that decides the result besides the files' bytes.
+ * Small Parquet files are concatenated on the local disk before DuckDB reads them. This takes the result from the cache of
+ * copies, or has `stage` make it and puts it there.
+ * @param settings All that decides the result besides the files' bytes.
  */
 export async function cachedJoin(
   files: readonly Unstaged[],
-  way: unknown,
+  settings: unknown,
   stager: Stager,
   stage: () => Promise<Staged[]>,
 ): Promise<Staged[]> {
   const { host } = files[0]!
   const directory = host.native.copiesDirectory
   if (directory === undefined) return await stage()
-  const key = hash('sha256', JSON.stringify([way, files.map(({ file, range }) => [file.blocks, range])]))
+  const key = hash('sha256', JSON.stringify([settings, files.map(({ file, range }) => [file.blocks, range])]))
   const copyAt = (at: number): string => join(directory, `${key}.${at}`)
-  const cached = known.get(key)?.map(each => ({ ...each, path: stager.newPath() }))
+  const cached = joinedByGroup.get(key)?.map(each => ({ ...each, path: stager.newPath() }))
   if (cached?.every(({ path }, at) => tryLink(copyAt(at), path))) {
     host.countRead(files.reduce((sum, { file }) => sum + sizeOf(file.blocks), 0))
     let end = 0
@@ -49,7 +50,7 @@ export async function cachedJoin(
   // A file that was staged alone may be a link to a block.
   if (joined.length < staged.length) return staged
   for (const [at, { path }] of staged.entries()) tryLink(path, copyAt(at))
-  known.set(key, joined)
+  joinedByGroup.set(key, joined)
   sweepSoon(host.native)
   return staged
 }

@@ -5,8 +5,8 @@ import type { Inbox } from './inbox.ts'
 import { storageOf } from './paths.ts'
 
 /**
- * The entries that move the records of processed files to their new names. A rename keeps the stamp. The old name is
- * forgotten, so a file that takes it is new, as when a log is rotated.
+ * The entries that move the records of processed files to their new names. A file's stamp changes with its content, but
+ * not with its name. The old name is forgotten, so a file that takes it is new, as when a log is rotated.
  */
 export async function renamedEntries(
   inbox: Inbox,

@@ -26,8 +26,8 @@ const typeInfo = z
   .partial()
 
 /** The id of a type, or of the innermost items of a list. */
-export function itemId({ id, type_info: given }: Constant['type']): string {
-  return id === 'LIST' || id === 'ARRAY' ? itemId(typeInfo.parse(given).child_type!) : id
+export function innermostTypeId({ id, type_info: given }: Constant['type']): string {
+  return id === 'LIST' || id === 'ARRAY' ? innermostTypeId(typeInfo.parse(given).child_type!) : id
 }
 
 /** @param isParsed Whether DuckDB 1.5 had the type from its parser, instead of a serialized tree. */
