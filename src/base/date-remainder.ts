@@ -5,6 +5,7 @@
 
 const MS_NS = 1_000_000
 
+/** A subclass initializes its fields on whatever its base constructor returns. */
 // oxlint-disable-next-line typescript/no-extraneous-class
 class Returning {
   constructor(target: object) {

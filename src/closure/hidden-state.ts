@@ -12,10 +12,10 @@ const VALUES_MAX = 1_000_000
 
 /** The data properties and the `#private` fields of an object. */
 export function fieldsOf(value: object): [key: string, value: unknown][] {
-  const own = Object.entries(Object.getOwnPropertyDescriptors(value)).flatMap<[string, unknown]>(
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(value)).flatMap<[string, unknown]>(
     ([key, descriptor]) => ('value' in descriptor ? [[key, descriptor.value]] : []),
   )
-  return isInstance(value) ? [...own, ...inspector().privateFields(value)] : own
+  return isInstance(value) ? [...properties, ...inspector().privateFields(value)] : properties
 }
 
 /**
@@ -25,7 +25,8 @@ export function fieldsOf(value: object): [key: string, value: unknown][] {
 export function stateDigest(root: unknown): string | undefined {
   const hash = createHash('sha256')
   const ids = new Map<object, number>()
-  let [values, instances] = [0, 0]
+  let values = 0
+  let instances = 0
   const add = (value: unknown): void => {
     values++
     const text = isObject(value) ? ids.getOrInsert(value, ids.size) : value

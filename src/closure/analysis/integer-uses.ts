@@ -30,7 +30,8 @@ export class IntegerUses {
     if (!/^(?:[-+*/%]|[=!]==)$/.test(node.operator)) return
     const termsOf = (operand: AnyNode, values: Values): Values =>
       this.#sums.get(siteOf(operand, frame)) ?? values
-    const [first, second] = [termsOf(node.left, lefts), termsOf(node.right, rights)]
+    const first = termsOf(node.left, lefts)
+    const second = termsOf(node.right, rights)
     const site = siteOf(node, frame)
     const operands = [...new Set([...first, ...second])]
     if (node.operator === '/') this.#divisions.set(site, { operands, frame })
@@ -46,9 +47,9 @@ export class IntegerUses {
   found(trace: (values: Values) => Origin[] | undefined): IntegerUse[] {
     const originsOf = (values: Values): Origin[] | undefined =>
       values.some(value => value.kind === 'input' && this.#tested.has(value)) ? undefined : trace(values)
-    const comparison = (own: Values, others: Values): IntegerUse[] => {
+    const comparison = (side: Values, others: Values): IntegerUse[] => {
       // In `(n ?? 0) === 2` the default does not matter, but `(n ?? 0) === 0` may be a test for null.
-      const bigints = originsOf(own.filter(each => each.kind !== 'constant' || others.includes(each))) ?? []
+      const bigints = originsOf(side.filter(each => each.kind !== 'constant' || others.includes(each))) ?? []
       const numbers = originsOf(others.filter(({ kind }) => kind !== 'constant'))
       // No integer equals NaN or 0.5, so generic code may test for those.
       const constant = others

@@ -33,12 +33,12 @@ export class Origins {
       return undefined
     if (value.type === 'map' || (value.type !== 'object' && !isIndex(key))) return undefined
     const isNamed = typeof key === 'string'
-    const own = this.of(
+    const ofFields = this.of(
       isNamed ? [...(value.fields.get(key) ?? []), ...value.others] : contentOf(value),
       rest,
     )
     const spread = isNamed && value.initial.get(key) === true ? [] : this.of([...value.spreads], path)
-    return own && spread && [...own, ...spread]
+    return ofFields && spread && [...ofFields, ...spread]
   }
 
   #ofInput(input: Input, path: readonly Key[]): Origin[] | undefined {
@@ -52,9 +52,9 @@ export class Origins {
 /** Whether unknown code has had an object on the way to this part. */
 function isExposed(input: Input, [key, ...rest]: readonly Key[]): boolean {
   if (key === undefined) return false
-  const mayBeNext = (own: Key): boolean => own === key || own === ANY || key === ANY
+  const mayBeNext = (childKey: Key): boolean => childKey === key || childKey === ANY || key === ANY
   return (
     input.isExposed === true ||
-    input.children.entries().some(([own, child]) => mayBeNext(own) && isExposed(child, rest))
+    input.children.entries().some(([childKey, child]) => mayBeNext(childKey) && isExposed(child, rest))
   )
 }

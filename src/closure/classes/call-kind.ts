@@ -14,6 +14,7 @@ export type CallKind =
   /** It probably only uses the class: `await source.getRepository(User).save(rows)`. */
   | 'lookup'
 
+/** These match whole names, or their first word in camel case: `parse`, `isEmail`, `getRepository`, `addRule`. */
 const READS =
   /^(parse|validate|assert|expect|is|has|plainTo|instanceTo|instanceOf)([A-Z]|$)|^(instanceof|inspect|log|debug|trace|info|warn|error|fatal)$/
 const LOOKUPS = /^(get|find|resolve)([A-Z]|$)/
@@ -35,7 +36,7 @@ export function isNaming(node: AnyNode): boolean {
  */
 export function kindOfCall(tree: ModuleTree, call: Call, isBesideClass: boolean): CallKind | undefined {
   if (isCall(call.callee) || isBabelDecorator(tree, call)) return 'decorator'
-  const name = nameOf(tree, call.callee)
+  const name = calleeName(tree, call.callee)
   if (/^(defineMetadata|decorate)$/.test(name)) return 'decorator'
   const { user, isAwaited, isWritten } = useOf(tree, call)
   const isForEffect =
@@ -49,7 +50,7 @@ export function kindOfCall(tree: ModuleTree, call: Call, isBesideClass: boolean)
 
 /** Whether the function, if it is a package's, is known by its name to keep nothing. */
 export function onlyReads(tree: ModuleTree, callee: AnyNode): boolean {
-  return READS.test(nameOf(tree, callee))
+  return READS.test(calleeName(tree, callee))
 }
 
 /** Babel writes a legacy decorator of a class as `decorator(_class = class { … }) || _class`. */
@@ -73,8 +74,8 @@ export function rootOf(node: AnyNode): AnyNode {
 }
 
 /** An import may have been renamed, so its exported name counts. */
-function nameOf(tree: ModuleTree, callee: AnyNode): string {
-  if (callee.type === 'SequenceExpression') return nameOf(tree, callee.expressions.at(-1)!)
+function calleeName(tree: ModuleTree, callee: AnyNode): string {
+  if (callee.type === 'SequenceExpression') return calleeName(tree, callee.expressions.at(-1)!)
   if (callee.type !== 'Identifier') return memberName(callee)
   return tree.originAt(callee)?.members.at(-1) ?? callee.name
 }
@@ -115,5 +116,5 @@ function passesOn(outer: AnyNode, inner: AnyNode): boolean {
 /** Whether the call runs its callback for the effect. */
 function dropsResult(tree: ModuleTree, call: AnyNode | undefined): boolean {
   if (call?.type !== 'CallExpression') return false
-  return /^(everywhere|forEach|before(All|Each)?)$/.test(nameOf(tree, call.callee))
+  return /^(everywhere|forEach|before(All|Each)?)$/.test(calleeName(tree, call.callee))
 }

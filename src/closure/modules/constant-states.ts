@@ -34,7 +34,9 @@ export interface ConstantStates {
  * outside. Workers compare any other with the program's.
  */
 export function constantStates(changes: readonly PossibleChange[], options: CaptureOptions): ConstantStates {
-  const [copies, states, warnings]: [VariableCopy[], ExpectedState[], string[]] = [[], [], []]
+  const copies: VariableCopy[] = []
+  const states: ExpectedState[] = []
+  const warnings: string[] = []
   const upgradeWarnings: string[] = []
   let needsFields = false
   for (const { variable, place, isHarmless, isEvident } of changes) {

@@ -57,10 +57,10 @@ export class JobRegistries {
   }
 
   /** Whether it is worth taking the class from its module. Unlike for a refusal, a doubt suffices. */
-  mayNeed(own: OwnClass, isEverywhere: boolean): boolean {
-    return own.registrations.some(registration => {
+  mayNeed(ownClass: OwnClass, isEverywhere: boolean): boolean {
+    return ownClass.registrations.some(registration => {
       // What `everywhere` registers is for later jobs, which must get the same class.
-      if (!isEverywhere && this.#appliesToCopy(own, registration)) return false
+      if (!isEverywhere && this.#appliesToCopy(ownClass, registration)) return false
       const { registry, module } = registration
       // No worker runs such a call, so the class would gain nothing.
       if (module.isEntry && !isEverywhere && this.#setup.calls.length === 0) return this.isAsked(registration)
@@ -70,17 +70,17 @@ export class JobRegistries {
   }
 
   /** A registration that tasks may ask for, and that a copy of the class lacks. */
-  lostByCopy(own: OwnClass, copy: TracedClosure | undefined): Registration | undefined {
-    return own.registrations.find(
+  lostByCopy(ownClass: OwnClass, copy: TracedClosure | undefined): Registration | undefined {
+    return ownClass.registrations.find(
       registration =>
-        !this.#appliesToCopy(own, registration) &&
-        (this.isAsked(registration) || this.#holdsOtherCopy(registration, own, copy)) &&
+        !this.#appliesToCopy(ownClass, registration) &&
+        (this.isAsked(registration) || this.#holdsOtherCopy(registration, ownClass, copy)) &&
         !isInUnusedFunction(registration, ownModules()),
     )
   }
 
   /** For a class that workers make themselves: a place that registers it in the program, and that they do not run. */
-  unrun(own: OwnClass): ModuleMention | undefined {
+  unrun(ownClass: OwnClass): ModuleMention | undefined {
     const modules = ownModules()
     const running = this.#running()
     const sources = sourcesOf([this.#job, ...this.#setup.calls])
@@ -89,13 +89,15 @@ export class JobRegistries {
     const runs = (site: ModuleMention): boolean =>
       isSent(site) || (site.mention.depth === 0 && running.has(site.module))
     // `everywhere` may have returned the copy of a class that it was given.
-    const isCopy = this.#setup.calls.some(({ closures }) => closures.some(isIn(own)))
+    const isCopy = this.#setup.calls.some(({ closures }) => closures.some(isIn(ownClass)))
     // A cell cannot be taken back, so it is enough that `everywhere` repeats its line.
-    const repeated = new Set(own.registrations.filter(runs).map(({ module, node }) => textAt(module, node)))
-    for (const registration of own.registrations) {
+    const repeated = new Set(
+      ownClass.registrations.filter(runs).map(({ module, node }) => textAt(module, node)),
+    )
+    for (const registration of ownClass.registrations) {
       const { module, node, mention, kind } = registration
-      if (repeated.has(textAt(module, node)) || isInMethod(own, registration)) continue
-      if ((!isCopy && isOfDefinition(own, registration)) || !this.isAsked(registration)) continue
+      if (repeated.has(textAt(module, node)) || isInMethod(ownClass, registration)) continue
+      if ((!isCopy && isOfDefinition(ownClass, registration)) || !this.isAsked(registration)) continue
       const triggers = triggersOf(registration, modules, isSent)
       if (triggers.some(runs) || isInUnusedFunction(registration, modules)) continue
       if (triggers[0] !== undefined) return triggers[0]
@@ -106,15 +108,16 @@ export class JobRegistries {
   }
 
   /** Whether the tasks themselves make the registration, and so make it for their copy. */
-  #appliesToCopy(own: OwnClass, registration: Registration): boolean {
+  #appliesToCopy(ownClass: OwnClass, registration: Registration): boolean {
     const { module, mention } = registration
     if (mention.depth === 0) return false
-    if (isInMethod(own, registration)) return true
-    if (isOfDefinition(own, registration)) return false
+    if (isInMethod(ownClass, registration)) return true
+    if (isOfDefinition(ownClass, registration)) return false
     const sources = sourcesOf([this.#job])
     // The functions of a class include the static ones, which the program may have called.
     return mention.functions.some(
-      range => !(module === own.module && range.start === own.start) && sources.has(textAt(module, range)),
+      range =>
+        !(module === ownClass.module && range.start === ownClass.start) && sources.has(textAt(module, range)),
     )
   }
 
@@ -135,11 +138,15 @@ export class JobRegistries {
   }
 
   /** A registry that a module reads is serialized apart from the functions, with another copy of the class. */
-  #holdsOtherCopy({ registry, kind }: Registration, own: OwnClass, copy: TracedClosure | undefined): boolean {
+  #holdsOtherCopy(
+    { registry, kind }: Registration,
+    ownClass: OwnClass,
+    copy: TracedClosure | undefined,
+  ): boolean {
     if (registry.kind !== 'variable' || kind === 'lookup') return false
     return this.#groups.some(({ copies }) => {
       const closure = copies.get(registry.variable)
-      return closure !== undefined && closure !== copy && isIn(own)(closure)
+      return closure !== undefined && closure !== copy && isIn(ownClass)(closure)
     })
   }
 

@@ -10,8 +10,9 @@ import type { Setting } from './settings.ts'
 import type { Shipment } from './shipping.ts'
 
 /**
- * Makes a module of one setting of a file that workers cannot run: the statement, with the imports and constants that
- * it uses. Undefined unless it means the same in every process.
+ * A *setting* is a statement that configures a package, such as `Decimal.set({ precision: 40 })`.
+ * This makes a module of one setting of a file that workers cannot run: the statement, with the imports and constants
+ * that it uses. Undefined unless it means the same in every process.
  */
 export function repeatedSetting(module: OwnModule, setting: Setting): Shipment | undefined {
   const { mention, effect } = setting
@@ -26,7 +27,8 @@ export function repeatedSetting(module: OwnModule, setting: Setting): Shipment |
     if (each !== mention && depth === 0 && each.calls.length > 0) return false
     const imported = syntax.imports.get(name)
     if (imported !== undefined) {
-      const [target, origin] = [module.target(imported.specifier), originOf(module, each)]
+      const target = module.target(imported.specifier)
+      const origin = originOf(module, each)
       // An inline `require` has no variable.
       if (target?.kind !== 'package' || name.includes('(')) return false
       imports.set(name, { kind: 'package', name: target.name })
@@ -74,7 +76,8 @@ function isFixed(variable: TopLevelVariable): boolean {
 /** The variable's name also serves as the specifier. */
 function importOf({ syntax, format }: OwnModule, name: string): string {
   const { path } = syntax.imports.get(name)!
-  const [whole, members] = [`$shoal_${name}`, path.map(key => `[${JSON.stringify(key)}]`).join('')]
+  const whole = `$shoal_${name}`
+  const members = path.map(key => `[${JSON.stringify(key)}]`).join('')
   if (format !== 'commonjs') return `import * as ${whole} from '${name}'; const ${name} = ${whole}${members}`
   // Compilers wrap what they require, so that it has a default export.
   const isWrapped =

@@ -32,7 +32,7 @@ export function innerClass(
     const search = new ClassSearch(type, folder.root)
     for (const [entry, index] of entryIndexes(file, folder)) {
       const path = search.from(index)
-      if (path !== undefined) return { ...entry, path: [...path, `(class ${nameOf(type)})`] }
+      if (path !== undefined) return { ...entry, path: [...path, `(class ${className(type)})`] }
     }
     return undefined
   })
@@ -53,11 +53,11 @@ export function innerClassAt(exports: unknown, path: readonly string[]): { value
     else if (typeof value !== 'function') return undefined
     else value = scopeVariables(inspector().environment(value).scopes).get(variable)
   }
-  return typeof value === 'function' && nameOf(value) === innerClassName(path) ? { value } : undefined
+  return typeof value === 'function' && className(value) === innerClassName(path) ? { value } : undefined
 }
 
 /** A class may define `name` as a static getter, which must not run. */
-function nameOf(type: Function): string {
+function className(type: Function): string {
   const name: unknown = Object.getOwnPropertyDescriptor(type, 'name')?.value
   return typeof name === 'string' ? name : ''
 }

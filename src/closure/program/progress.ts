@@ -15,8 +15,8 @@ export function isPassed(module: OwnModule, mention: Mention): boolean | undefin
   const positions = positionsIn(module)
   if (mention.depth > 0) {
     const owner = nodesAround(module, mention.start).findLast(isFunction)
-    const own = positions.filter(at => nodesAround(module, at).findLast(isFunction) === owner)
-    return own.some(at => at > mention.start) ? true : undefined
+    const inOwner = positions.filter(at => nodesAround(module, at).findLast(isFunction) === owner)
+    return inOwner.some(at => at > mention.start) ? true : undefined
   }
   // A mesh connects asynchronously, so a top level that cannot wait has ended before any of its jobs.
   if (module.format !== 'module') return true

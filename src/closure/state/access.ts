@@ -42,8 +42,8 @@ export function accessOf(source: FunctionSource, name: string): Access {
 export function accessAt(mentions: readonly Site[], sites: readonly Site[]): Access {
   const chains = mentions.map(chainOf)
   const changes = chains.flatMap(chain => chain.changes)
-  const own = new Set(changes.map(({ site }) => site.node))
-  const effects = new Set(chains.map(chain => effectOf(chain, own)))
+  const changing = new Set(changes.map(({ site }) => site.node))
+  const effects = new Set(chains.map(chain => effectOf(chain, changing)))
   return {
     changes,
     affects: effects.has('more') ? 'more' : effects.has('result') ? 'result' : 'nothing',
@@ -51,28 +51,29 @@ export function accessAt(mentions: readonly Site[], sites: readonly Site[]): Acc
   }
 }
 
-/** @param own The expressions that change the variable. */
-function effectOf({ end, changes }: Chain, own: ReadonlySet<AnyNode>): Access['affects'] {
+/** @param changing The expressions that change the variable. */
+function effectOf({ end, changes }: Chain, changing: ReadonlySet<AnyNode>): Access['affects'] {
   // In `done ||= start()`, the variable decides whether something is called.
-  if (changes.some(({ kind, site }) => kind === 'fill' && !isInert(site.node, own))) return 'more'
+  if (changes.some(({ kind, site }) => kind === 'fill' && !isInert(site.node, changing))) return 'more'
   if (changes.length > 0 && fateOf(end) !== 'used') return fateOf(end) === 'result' ? 'result' : 'nothing'
   // `total = total + n` and `if (n > max) max = n` read it only to change it.
   for (const { node } of ancestorsOf(end)) {
-    if (own.has(node)) return 'nothing'
+    if (changing.has(node)) return 'nothing'
     if (node.type === 'IfStatement')
-      return isWithin(end.node, node.test) && isInert(node, own) ? 'nothing' : 'more'
+      return isWithin(end.node, node.test) && isInert(node, changing) ? 'nothing' : 'more'
     if ('params' in node || /Statement$|Declarat/.test(node.type)) break
-    if (!COMPUTING.test(node.type) && !isInert(node, own)) break
+    if (!COMPUTING.test(node.type) && !isInert(node, changing)) break
   }
   return 'more'
 }
 
 /** Whether running it changes nothing but the variable. */
-function isInert(node: AnyNode, own: ReadonlySet<AnyNode>): boolean {
+function isInert(node: AnyNode, changing: ReadonlySet<AnyNode>): boolean {
   const isDeletion = node.type === 'UnaryExpression' && node.operator === 'delete'
   const acts = isDeletion || (ACTING.test(node.type) && !/^(?:If|Block|Expression)Statement$/.test(node.type))
   return (
-    (!acts || own.has(node) || isHarmlessCall(node)) && childrenOf(node).every(each => isInert(each, own))
+    (!acts || changing.has(node) || isHarmlessCall(node)) &&
+    childrenOf(node).every(each => isInert(each, changing))
   )
 }
 

@@ -26,9 +26,9 @@ export async function pinnedCopy<Summary>(
   summaries?: Summaries<Summary>,
 ): Promise<{ copy: Lineage & { op: 'kept' }; plan: Plan }> {
   // The random argument gives it a fingerprint of its own: no other action reads or releases this copy.
-  const own = steps(lineage, name, [{ op: 'map', fn: builtin('identity', [], [randomUUID()]) }])
+  const unique = steps(lineage, name, [{ op: 'map', fn: builtin('identity', [], [randomUUID()]) }])
   const options = { signal, labels, taskTimeoutMs, mergesSchema }
-  const plan = await freeze(own, { kind: 'count' }, environment, options)
+  const plan = await freeze(unique, { kind: 'count' }, environment, options)
   const job = { name: `${name}: compute rows`, statementStep: 'compute rows', signal } as const
   try {
     const cached = await cacheAll({ ...plan, labels }, LEVEL, environment.runner, job, summaries)

@@ -48,8 +48,8 @@ export class CallSums {
     const counted: EndedAttempt[] = []
     const repeated: EndedAttempt[] = []
     for (const [partition, attempts] of this.#ended) {
-      const own = running.has(partition) ? undefined : attempts.reduce(moreComplete)
-      for (const attempt of attempts) (attempt === own ? counted : repeated).push(attempt)
+      const counting = running.has(partition) ? undefined : attempts.reduce(moreComplete)
+      for (const attempt of attempts) (attempt === counting ? counted : repeated).push(attempt)
     }
     const made = this.#made([...counted, ...repeated])
     const again = sumOf(repeated)

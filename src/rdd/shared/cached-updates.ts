@@ -10,8 +10,8 @@ export const CACHED_SOURCES_ID = 'cached sources'
 
 /**
  * The accumulator updates of persisted RDDs, in the requester. A task delivers them before it caches their partition,
- * since whoever reads the cache does not run the functions again. In each action, the first of a partition count. They wait for a
- * task that names the partition, so that they are merged in the order of its stage.
+ * since whoever reads the cache does not run the functions again. In each action, only the first updates of a partition count.
+ * They wait for a task that names the partition, so that they are merged in the order of its stage.
  */
 export class CachedUpdates {
   /** The partitions whose updates have arrived, by key. */

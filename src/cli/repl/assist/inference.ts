@@ -5,7 +5,7 @@ import { assignmentsOf, pastAssignments } from '../assignments.ts'
 import { exportedName } from '../snippet-runtime.ts'
 import type { CursorSyntax } from './cursor-syntax.ts'
 import { ofType, ofValue, type Columns, type Inferred } from './inferred.ts'
-import { keyOf, literalOf } from './literals.ts'
+import { literalOf, propertyName } from './literals.ts'
 import { reference } from './reference.ts'
 import { propertyOf, variableValue } from './runtime-members.ts'
 import { columnsAfter, namesIn, united } from './step-columns.ts'
@@ -68,7 +68,7 @@ function withParameters(outer: Scope, { params }: FunctionNode, given: readonly 
     if (parameter.type === 'Identifier') bound.set(parameter.name, argument)
     for (const each of parameter.type === 'ObjectPattern' ? parameter.properties : [])
       if (each.type === 'Property' && each.value.type === 'Identifier')
-        bound.set(each.value.name, memberOf(argument, keyOf(each.key, each.computed)))
+        bound.set(each.value.name, memberOf(argument, propertyName(each.key, each.computed)))
   }
   return name => bound.get(name) ?? outer(name)
 }
@@ -84,7 +84,7 @@ function infer(node: AnyNode, scope: Scope): Inferred {
       return promise.awaited ?? promise
     }
     case 'MemberExpression':
-      return memberOf(infer(node.object, scope), keyOf(node.property, node.computed))
+      return memberOf(infer(node.object, scope), propertyName(node.property, node.computed))
     case 'CallExpression':
       return resultOf(node, scope)
     case 'TaggedTemplateExpression':
@@ -94,7 +94,7 @@ function infer(node: AnyNode, scope: Scope): Inferred {
       return { value: literalOf(node), sample: [], columns: first ? infer(first, scope).columns : undefined }
     }
     case 'ObjectExpression':
-      return { type: 'Row', value: literalOf(node), columns: keysOf(node, scope) }
+      return { type: 'Row', value: literalOf(node), columns: literalColumns(node, scope) }
     default:
       return { value: literalOf(node) }
   }
@@ -115,7 +115,7 @@ function resultOf(call: CallExpression, scope: Scope): Inferred {
   const { callee } = call
   if (callee.type !== 'MemberExpression') return resultOfFunction(infer(callee, scope))
   const receiver = infer(callee.object, scope)
-  const method = keyOf(callee.property, callee.computed) ?? ''
+  const method = propertyName(callee.property, callee.computed) ?? ''
   const result = receiver.members?.get(method)?.result
   if (result === undefined) return resultOfFunction(memberOf(receiver, method))
   if (receiver.type === 'Expr' || receiver.type === 'Case') return resultOfExpression(result)
@@ -154,14 +154,16 @@ function resultOfFunction({ value, type }: Inferred): Inferred {
 function callbackArguments(call: AnyNode | undefined, scope: Scope, known?: Inferred): Inferred[] {
   if (call?.type !== 'CallExpression' || call.callee.type !== 'MemberExpression') return []
   const receiver = known ?? infer(call.callee.object, scope)
-  const method = keyOf(call.callee.property, call.callee.computed) ?? ''
+  const method = propertyName(call.callee.property, call.callee.computed) ?? ''
   const { type, columns } = receiver
   if (type === 'Expr') return [ofType('Expr')]
   if (!FRAMES.has(type)) return ROW_METHODS.has(method) ? [{ type: 'Row', columns }] : []
-  const own = { type: 'Columns', columns }
+  const receiverColumns = { type: 'Columns', columns }
   if (method === 'transform') return [receiver]
-  if (method === 'mapColumns') return [ofType('Expr'), ofType('string'), own]
-  return method === 'join' ? [own, { ...own, columns: infer(call.arguments[0]!, scope).columns }] : [own]
+  if (method === 'mapColumns') return [ofType('Expr'), ofType('string'), receiverColumns]
+  return method === 'join'
+    ? [receiverColumns, { ...receiverColumns, columns: infer(call.arguments[0]!, scope).columns }]
+    : [receiverColumns]
 }
 
 function returnedBy(callback: FunctionNode, outer: Scope, given: readonly Inferred[]): Inferred {
@@ -172,11 +174,11 @@ function returnedBy(callback: FunctionNode, outer: Scope, given: readonly Inferr
   return returned ? infer(returned, body.body.reduce(withAssignments, scope)) : {}
 }
 
-function keysOf({ properties }: ObjectExpression, scope: Scope): Columns {
+function literalColumns({ properties }: ObjectExpression, scope: Scope): Columns {
   return async signal => {
     const lists = properties.map(async each => {
       if (each.type === 'SpreadElement') return await infer(each.argument, scope).columns?.(signal)
-      const key = keyOf(each.key, each.computed)
+      const key = propertyName(each.key, each.computed)
       return key === undefined ? [] : [key]
     })
     return united(await Promise.all(lists))

@@ -43,6 +43,7 @@ export function ofType(written: string): Inferred {
   const [, promised] = /^Promise<(.*)>$/.exec(written) ?? []
   if (promised !== undefined) return { sample: Promise.prototype, awaited: ofType(promised) }
   if (written.endsWith('[]')) return { sample: [] }
+  // Pick<DataFrame, "agg" | "count">
   const [, whole, picked = ''] = /^Pick<(.*), ("[^<>]*")>$/.exec(written) ?? []
   if (whole !== undefined) {
     const { members = [] } = ofType(whole)

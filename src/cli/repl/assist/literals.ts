@@ -13,7 +13,9 @@ export function literalOf(node: AnyNode | null): unknown {
     }
     case 'ObjectExpression': {
       const entries = node.properties.map(each =>
-        each.type === 'Property' ? [keyOf(each.key, each.computed), literalOf(each.value)] : [undefined],
+        each.type === 'Property'
+          ? [propertyName(each.key, each.computed), literalOf(each.value)]
+          : [undefined],
       )
       return entries.some(entry => entry.includes(undefined)) ? undefined : Object.fromEntries(entries)
     }
@@ -23,7 +25,7 @@ export function literalOf(node: AnyNode | null): unknown {
 }
 
 /** The name in `a.name`, `a['name']` or `{ name: 1 }`. Undefined if code computes it. */
-export function keyOf(key: AnyNode, isComputed: boolean): string | undefined {
+export function propertyName(key: AnyNode, isComputed: boolean): string | undefined {
   const name = key.type === 'Identifier' && !isComputed ? key.name : literalOf(key)
   return typeof name === 'string' ? name : undefined
 }

@@ -35,6 +35,7 @@ function entriesOf(pages: string): Map<string, Entry> {
   for (const section of pages.split(/^## /m).slice(1)) {
     const [head = '', ...members] = section.split(/^### /m)
     const entry = sectionEntry(head)
+    // An item of a list, such as "* `limit?: number`", with the indented lines after it.
     for (const [item, name = '', declared = ''] of head.matchAll(/^\* `(\w+)([^`]*)`.*(?:\n+ +.+)*/gm))
       entry.members.set(name, entryOf(`${entry.title}.${name}`, item, declared))
     for (const member of members.map(sectionEntry))
@@ -46,6 +47,7 @@ function entriesOf(pages: string): Map<string, Entry> {
 }
 
 function inherit({ markdown, members }: Entry, all: ReadonlyMap<string, Entry>): void {
+  // **As in [`Owner`](…):** `first`, `second`
   for (const [, owner = '', names = ''] of markdown.matchAll(/^\*\*As in \[`(\w+)`.*?:\*\* (.*)/gm))
     for (const [, name = ''] of names.matchAll(/`(\w+)`/g)) {
       const member = all.get(owner)?.members.get(name)
@@ -59,7 +61,7 @@ function sectionEntry(section: string): Entry {
   return entryOf(title, markdown.trim(), /^```ts\n([^]*?)\n```/.exec(markdown)?.[1] ?? '')
 }
 
-/** Of several overloads, the first counts. */
+/** The result follows the first `:` or `=` outside brackets, as in `take(n: number): Promise<T[]>`. Of several overloads, the first counts. */
 function entryOf(title: string, markdown: string, declaration: string): Entry {
   let depth = 0
   let isCallable = false

@@ -1,7 +1,7 @@
 import type { REPLServer } from 'node:repl'
 import { note } from '../../terminal/terminal.ts'
 
-/** Explains a line of a chain that is typed by hand, after the line before has run. */
+/** Explains a line such as `.map(…)` that is typed by hand after the line before has run. The REPL would take it for a command. */
 export function explainDots(server: REPLServer, dropRest: () => void): void {
   const action = (): void => {
     note(

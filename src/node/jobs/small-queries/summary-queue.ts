@@ -43,7 +43,9 @@ export class SummaryQueue {
   }
 
   async #sendWaiting(): Promise<void> {
-    const [waiting, omitted, nowMs] = [this.#waiting.splice(0), this.#omitted, performance.now()]
+    const waiting = this.#waiting.splice(0)
+    const omitted = this.#omitted
+    const nowMs = performance.now()
     this.#omitted = 0
     clearTimeout(this.#timer)
     this.#timer = undefined

@@ -48,11 +48,11 @@ export function collatedKey(value: Value, oid: number, scope: Scope): Value | un
       `sorting by the source's collation ${locale}`,
       `${BYTES_REMEDY}, or refresh the mirror with sourceTypes: false`,
     )
-  const keyOf = (text: Value): string =>
+  const keySql = (text: Value): string =>
     reusing([text], each => collationKey(String(unpadded(each)), locale, order))
   const key = isArray(value)
-    ? mapItems(value, item => new Value(keyOf(item), 'text'))
-    : new Value(keyOf(value), 'text')
+    ? mapItems(value, item => new Value(keySql(item), 'text'))
+    : new Value(keySql(value), 'text')
   return new Value(key.sql, key.shape, { isVolatile: value.facts.isVolatile === true })
 }
 
@@ -68,7 +68,11 @@ export function collatedOperands(
     : operands
 }
 
-/** Applies a function that returns some of its texts by their order, such as `min`. */
+/**
+ * Applies a function that returns some of its texts by their order. A key ends with NUL and its text.
+ *
+ *   min(name)  →  split_part(min(‹key of name›), chr(0), -1)
+ */
 export function pickCollated(
   args: readonly Value[],
   oid: number,
@@ -78,19 +82,20 @@ export function pickCollated(
   const text = args.find(({ shape }) => hasText(shape))
   if (text === undefined || collatedKey(text, oid, scope) === undefined) return pick(args)
   // The key of a char(n) lacks the padding, which the result must have.
-  const keyOf = (each: Value): Value =>
+  const withKey = (each: Value): Value =>
     each.type === 'bpchar'
       ? new Value(
           reusing([each], padded => `(${collatedKey(padded, oid, scope)!} || chr(0) || ${padded})`),
           'text',
         )
       : (collatedKey(each, oid, scope) ?? each)
-  const picked = pick(args.map(keyOf))
+  const picked = pick(args.map(withKey))
   const { type } = isArray(text) ? itemShape(text.shape) : text.shape
   const width = args.every(({ shape }) => shape.width === text.shape.width) ? text.shape.width : undefined
-  const textOf = (key: Value): Value => new Value(`split_part(${key}, chr(0), -1)`, { type, scale: 0, width })
-  if (isArray(picked)) return mapItems(picked, textOf)
-  return textOf(picked)
+  const withoutKey = (key: Value): Value =>
+    new Value(`split_part(${key}, chr(0), -1)`, { type, scale: 0, width })
+  if (isArray(picked)) return mapItems(picked, withoutKey)
+  return withoutKey(picked)
 }
 
 function hasText(shape: Shape): boolean {

@@ -11,7 +11,7 @@ const COLLATABLE = /^(?:text|varchar|bpchar|name)\b/
  */
 export class Collations {
   /** Those besides the default. */
-  readonly #own: Collation[]
+  readonly #others: Collation[]
   /** That of the first mirror's database, for texts that come from no text column. Undefined for bytes. */
   readonly #default: Collation | undefined
 
@@ -19,30 +19,30 @@ export class Collations {
     const columns = tables.flatMap(table => table.columns)
     this.#default = columns.find(({ defaultCollation }) => defaultCollation)?.defaultCollation
     const all = columns.flatMap(({ source }) => source?.collation ?? [])
-    const byKey = new Map(all.map(each => [keyOf(each), each]))
-    byKey.delete(keyOf(this.#default))
-    this.#own = [...byKey.values()]
+    const byId = new Map(all.map(each => [collationId(each), each]))
+    byId.delete(collationId(this.#default))
+    this.#others = [...byId.values()]
   }
 
   /** Qualified and quoted. @param schema Quoted. */
   names(schema: string): string[] {
-    return this.#own.map((_, at) => `${schema}.${identifier(`mirror ${at + 1}`)}`)
+    return this.#others.map((_, at) => `${schema}.${identifier(`mirror ${at + 1}`)}`)
   }
 
   /** What follows the type of a column. @param schema Quoted. */
   clause({ source, type }: MirrorColumn, schema: string): string {
-    const key = keyOf(source?.collation)
-    if (key === keyOf(this.#default) || !COLLATABLE.test(source?.base ?? declaredName(type))) return ''
-    return ` COLLATE ${this.names(schema)[this.#own.findIndex(each => keyOf(each) === key)] ?? '"C"'}`
+    const id = collationId(source?.collation)
+    if (id === collationId(this.#default) || !COLLATABLE.test(source?.base ?? declaredName(type))) return ''
+    return ` COLLATE ${this.names(schema)[this.#others.findIndex(each => collationId(each) === id)] ?? '"C"'}`
   }
 
   /** Those that do not sort by bytes. @param oids The analyzer's, in the order of `names`. */
   byOid(oids: readonly number[]): Map<number, Collation> {
-    const found = new Map(this.#own.map((each, at) => [oids[at]!, each]))
+    const found = new Map(this.#others.map((each, at) => [oids[at]!, each]))
     return this.#default ? found.set(DEFAULT_OID, this.#default) : found
   }
 }
 
-function keyOf(collation: Collation | undefined): string {
+function collationId(collation: Collation | undefined): string {
   return JSON.stringify([collation?.locale, collation?.order])
 }

@@ -133,10 +133,7 @@ export class FailingJobs {
   #check(operators: readonly Watched[], batch: JobBatch | undefined): void {
     const stream = this.#streamOf(batch?.checkpoint)
     const outcomes = operators.map(outcomeOf)
-    const { rows } = sumOfFailed(outcomes.map(({ failed }) => failed))
-    if (outcomes.some(({ succeeded }) => succeeded > 0)) stream.shouldPostpone = false
-    // With fewer, some rows have taken another way, and may be paid for.
-    else if (rows > 0) stream.shouldPostpone = rows >= (stream.postponableRows ?? Infinity)
+    decidePostponement(stream, outcomes)
     for (const [place, { operator, succeeded, failed, error }] of outcomes.entries()) {
       // Each batch has operators of its own, which only their place in the program connects.
       const key = `${batch?.id} ${place} ${operator}`
@@ -146,13 +143,7 @@ export class FailingJobs {
       }
       if (error === undefined) continue
       if (succeeded > 0) {
-        const calls = succeeded + failed.calls
-        if (calls >= ASYNC_CALLS.mostFailedMin && failed.calls > succeeded)
-          this.#warn(
-            `most calls of ${operator}`,
-            `${operator}: ${failed.calls} of ${calls} calls have failed and gone to onError. ` +
-              `If that is expected, pass stopAfterFailures: Infinity. One error: ${error.message}`,
-          )
+        this.#warnIfMostFailed({ operator, succeeded, failed }, error)
         continue
       }
       const batches = stream.failed.getOrInsertComputed(key, () => new Map<number, FailedCalls>())
@@ -178,6 +169,24 @@ export class FailingJobs {
         )
     }
   }
+
+  #warnIfMostFailed({ operator, succeeded, failed }: Omit<Outcome, 'error'>, error: WireError): void {
+    const calls = succeeded + failed.calls
+    if (calls < ASYNC_CALLS.mostFailedMin || failed.calls <= succeeded) return
+    this.#warn(
+      `most calls of ${operator}`,
+      `${operator}: ${failed.calls} of ${calls} calls have failed and gone to onError. ` +
+        `If that is expected, pass stopAfterFailures: Infinity. One error: ${error.message}`,
+    )
+  }
+}
+
+/** A batch is postponed if the calls for all its rows have failed. */
+function decidePostponement(stream: FailingStream, outcomes: readonly Outcome[]): void {
+  const { rows } = sumOfFailed(outcomes.map(({ failed }) => failed))
+  if (outcomes.some(({ succeeded }) => succeeded > 0)) stream.shouldPostpone = false
+  // With fewer, some rows have taken another way, and may be paid for.
+  else if (rows > 0) stream.shouldPostpone = rows >= (stream.postponableRows ?? Infinity)
 }
 
 function talliesIn(updates: Uint8Array | undefined): CallTally[] {

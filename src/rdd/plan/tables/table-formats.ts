@@ -15,7 +15,7 @@ export interface FoundTable {
   isDenied?: boolean
 }
 
-/** Other programs also have files that end in `.metadata.json`, but without a version or an id before that. */
+/** `v3.metadata.json` or `00003-‹uuid›.metadata.json`. The files of other programs have no version or id before that ending. */
 const ICEBERG_METADATA = /^(?:v?\d+|[\da-f]+(?:-[\da-f]+){4,})(?:\.gz)?\.metadata\.json(?:\.gz)?$/
 
 /** A table has a `file` among the first `namesMax` names of its `folder`. */

@@ -79,9 +79,10 @@ export function tableFilesReason(table: FoundTable, reading: string, ignoring: s
 function unnamedAmong(files: readonly { path: string }[], paths: readonly string[]): string[] {
   const literals = paths.filter(path => !isPattern(path)).map(unescapeGlob)
   // A found file is spelled in full, and a local one as a URL, so only its name can be compared.
-  const nameOf = (path: string): string => unescapeFolder(posix.basename(path.replace(/^file:/i, '')))
+  const fileName = (path: string): string => unescapeFolder(posix.basename(path.replace(/^file:/i, '')))
   const areAllNamed =
-    literals.length === files.length && files.every(({ path }, at) => nameOf(path) === nameOf(literals[at]!))
+    literals.length === files.length &&
+    files.every(({ path }, at) => fileName(path) === fileName(literals[at]!))
   const named = new Set(literals)
   return areAllNamed ? [] : files.map(({ path }) => path).filter(path => !named.has(path))
 }

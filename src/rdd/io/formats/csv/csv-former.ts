@@ -25,6 +25,7 @@ export function formerLayout(
   const named = DELIMITER_LINE.exec(text)?.[1]
   const skip = Math.max(given.skip ?? 0, named === undefined ? 0 : 1)
   const body = text.slice(offsetAfterLines(text, skip))
+  // Up to the first line break outside quotes.
   const firstLine = /^[\r\n]*((?:"(?:[^"]|"")*"|[^\r\n"]|")*)/.exec(body)?.[1] ?? ''
   const unquoted = firstLine.replaceAll(/"(?:[^"]|"")*"/g, '')
   const delimiter = given.delimiter ?? named ?? [',', '\t', ';'].find(each => unquoted.includes(each)) ?? ','

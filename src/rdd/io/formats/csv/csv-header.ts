@@ -11,7 +11,9 @@ export type HeaderVerdict = 'yes' | 'maybe' | 'no'
 const YEAR = /^(?:19|20)\d\d$/
 /** Also matches historical and forecast years, and months such as 202401. */
 const PERIOD = /^(?:1[5-9]|2[01])\d\d(?:0[1-9]|1[0-2])?$/
+/** `-12`, `$1,200.50`, `(30)`, `5%`, `1e-3` or `inf`. */
 const NUMBER = /^[-+(]?\p{Sc}?[.,]?\d[\d.,'\s]*(?:e[-+]?\d+)?[%)]?$|^-?inf(?:inity)?$/iu
+/** The start of `2026-01-22`, `2026-01-22T10:30` or `10:30`. */
 const TIME = /^\d{4}-\d\d?-\d\d?(?:$|[ T]\d)|^\d\d?:\d\d/
 const MISSING = /^(?:|n\/?a|nan|null|\\N)$/i
 

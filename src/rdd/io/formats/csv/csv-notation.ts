@@ -46,13 +46,17 @@ export interface Ambiguity {
 
 type Reading = Exclude<Notation, Ambiguity>
 
+/** `-1200.5` or `1e3`. */
 const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
+/** Also with marks between its digits: `1.200,5`, `1'200` or `1 200`. */
 const MARKED_NUMBER = /^-?\d[\d.,'’\s]*(?:[eE][+-]?\d+)?$/
-/** Its items have no sign and no leading zero. */
+/** `7,101,102` or `7 101 102`. Its items have no sign and no leading zero. */
 const LIST = /^(?:0|[1-9]\d*)(?:(?:,(?:0|[1-9]\d*))*|(?: [1-9]\d*)+)$/
+/** Only those that look like thousands, as `192.168.100.200` does. */
 const IP_ADDRESS = /^\d+(?:\.[0-2]\d\d){3}$/
 /** Versions such as 10.11.12 and 2024.1.15 are valid dates too, so only the name of their column tells them apart. */
 const VERSION = /^(?:\d\d|\d{4})\.\d\d?\.\d\d?$/
+/** The end of `app_version`, `Firmware` or `ver. no`. */
 const VERSION_NAME = /(?:versions?|firmware|(?<![a-z])ver\.?)(?:[ _-]?(?:no|nr|number|nummer|id))?$/i
 /** Two-digit years from here on are read as 2040 to 2068, but are as likely to be years of birth. */
 const DOUBTFUL_YEARS_FROM = 2040
@@ -64,9 +68,9 @@ export function inferNotations(
   others: Evidence = {},
 ): (Notation | undefined)[] {
   const readings = file.columns.map(column => readingsOf(column, file))
-  const own = evidenceIn(readings, file)
-  const decimal = given.decimal ?? own.decimal ?? others.decimal
-  const order = given.order ?? own.order ?? others.order
+  const inFile = evidenceIn(readings, file)
+  const decimal = given.decimal ?? inFile.decimal ?? others.decimal
+  const order = given.order ?? inFile.order ?? others.order
   return file.columns.map((column, at) => {
     const all = readings[at]!
     if (all[0]?.kind !== 'date') {

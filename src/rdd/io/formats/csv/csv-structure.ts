@@ -76,7 +76,7 @@ export const STRUCTURE_RECORDS = 100
 const TITLE_ROWS_MAX = 30
 /** Of two that fit equally, the comma is more likely to be part of a value. */
 export const DELIMITERS = ['\t', ';', ',', '|']
-/** Excel takes the delimiter from such a first line. */
+/** Excel takes the delimiter from a first line such as `sep=;`. */
 export const DELIMITER_LINE = /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i
 
 const HEADER_DOUBT: Doubt = {
@@ -166,7 +166,8 @@ function titleOf(rows: readonly Row[], delimiter: string): Omit<Division, 'synta
   const isComment = ({ text }: Row): boolean => text.startsWith('#')
   const filled = ({ cells }: Row): number => cells.filter(Boolean).length
   for (let at = 1; at < Math.min(rows.length, TITLE_ROWS_MAX); at++) {
-    const [header, previous] = [rows[at]!, rows[at - 1]!]
+    const header = rows[at]!
+    const previous = rows[at - 1]!
     const width = header.cells.findLastIndex(Boolean) + 1
     const isSparse = (row: Row): boolean => 2 * filled(row) <= width
     if (width < 2 || isSparse(header) || isComment(header) || !hasOnlyNames([header.cells])) continue

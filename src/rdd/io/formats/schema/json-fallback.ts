@@ -15,6 +15,7 @@ import { hasKind, partOf } from './temporal-columns.ts'
 
 /** Without the option `nested`, a column of arrays or objects is JSON if no list, struct or map holds all its values. */
 
+/** The empty name, `__proto__`, and names with NUL or half of a surrogate pair. */
 const UNFIT_NAME = /^(?:__proto__)?$|[\0\p{Surrogate}]/u
 
 /** Like `withNested`, with JSON in place of a conflict or an error. */
