@@ -41,8 +41,9 @@ export function captureSelfContained(
   const changes = variables.filter(({ assigned }) => assigned).map(({ name }) => name)
   if (trace.variables.some(({ name, access }) => access !== undefined || changes.includes(name)))
     return undefined
-  const own = ownClass(type, ownModules())
-  if (own !== undefined && own.registrations.length + own.decorations.length > 0) return undefined
+  const declaration = ownClass(type, ownModules())
+  if (declaration !== undefined && declaration.registrations.length + declaration.decorations.length > 0)
+    return undefined
   return { ...closure, links: linkClosures([trace])[0] }
 }
 

@@ -14,7 +14,12 @@ interface Part {
 
 const PRINTING = 'json_deserialize_sql($1::VARCHAR)'
 
-/** The SQL expression that prints a tree, and the text for its parameter. All but the deepest trees have the same expression. */
+/**
+ * The SQL expression that prints a tree, and the text for its parameter. All but the deepest trees have the same expression.
+ * Those are printed in parts:
+ *
+ *   replace(json_deserialize_sql($1::VARCHAR), 'SELECT __part_0_of_tree', json_deserialize_sql('‹that part›'))
+ */
 export function printing(query: Query): { expression: string; text: string } {
   // This is a copy, so its parts can be replaced.
   const node = withFlatUnions(query)

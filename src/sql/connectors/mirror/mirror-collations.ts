@@ -68,18 +68,18 @@ async function probesOf(
   // The catalog's columns differ between versions, so they are read as JSON.
   const sql = `
     SELECT name, sorted,
-      coalesce(own ->> 'colllocale', own ->> 'colliculocale', nullif(own ->> 'collcollate', ''),
-        base ->> 'datlocale', base ->> 'daticulocale', base ->> 'datcollate') AS locale,
-      CASE name WHEN '"default"' THEN base ->> 'daticurules' ELSE own ->> 'collicurules' END IS NOT NULL AS "hasRules",
-      own ->> 'collisdeterministic' IS DISTINCT FROM 'false' AS "isExact"
+      coalesce(coll ->> 'colllocale', coll ->> 'colliculocale', nullif(coll ->> 'collcollate', ''),
+        db ->> 'datlocale', db ->> 'daticulocale', db ->> 'datcollate') AS locale,
+      CASE name WHEN '"default"' THEN db ->> 'daticurules' ELSE coll ->> 'collicurules' END IS NOT NULL AS "hasRules",
+      coll ->> 'collisdeterministic' IS DISTINCT FROM 'false' AS "isExact"
     FROM (
       SELECT probe.* FROM (SELECT) one
         LEFT JOIN (SELECT ${columns.map(identifier).join(', ')} FROM ${selection.from} LIMIT 0) source ON true,
         LATERAL (VALUES ${probes.join(', ')}) probe(at, name, sorted)
     ) probes
-      CROSS JOIN (SELECT to_json(d) AS base FROM pg_database d WHERE datname = current_database()) current
+      CROSS JOIN (SELECT to_json(d) AS db FROM pg_database d WHERE datname = current_database()) current
       LEFT JOIN LATERAL (
-        SELECT to_json(c) AS own FROM pg_collation c
+        SELECT to_json(c) AS coll FROM pg_collation c
         WHERE collname = (parse_ident(name))[cardinality(parse_ident(name))]::name
           AND name = CASE WHEN pg_collation_is_visible(oid) THEN '' ELSE collnamespace::regnamespace || '.' END || quote_ident(collname)
         LIMIT 1

@@ -19,18 +19,18 @@ const SPREADS = sql`BETWEEN 1e-60 AND 1e60`
 type Call = (name: string) => Sql
 
 export const STATISTIC_METHODS = {
-  stddev: moment(of => of('stddev_samp')),
-  stddevPop: moment(of => of('stddev_pop')),
-  variance: moment(of => of('var_samp')),
-  varPop: moment(of => of('var_pop')),
+  stddev: moment(call => call('stddev_samp')),
+  stddevPop: moment(call => call('stddev_pop')),
+  variance: moment(call => call('var_samp')),
+  varPop: moment(call => call('var_pop')),
   skewness: standardized(populationSkewness),
-  kurtosis: standardized(of => of('kurtosis_pop')),
+  kurtosis: standardized(call => call('kurtosis_pop')),
   // DuckDB also gives NaN for a constant column or a single row, whose covariance is no NaN.
   corr: ofPairs(
-    of => sql`if(isnan(${of('covar_samp')}) OR NOT isnan(${of('corr')}), ${correlation(of)}, NULL)`,
+    call => sql`if(isnan(${call('covar_samp')}) OR NOT isnan(${call('corr')}), ${correlation(call)}, NULL)`,
   ),
-  covarSamp: ofPairs(of => of('covar_samp')),
-  covarPop: ofPairs(of => of('covar_pop')),
+  covarSamp: ofPairs(call => call('covar_samp')),
+  covarPop: ofPairs(call => call('covar_pop')),
   approxPercentile(name, self, fraction) {
     checkArgument(isFraction(fraction), name, 'a number from 0 to 1', fraction)
     const render = (value: Term, context: RenderContext): Term => ({
@@ -56,8 +56,8 @@ export function quantilesNode(column: unknown, fractions: readonly number[]): Re
 }
 
 /** Rounding can take DuckDB's result just beyond 1 or -1. */
-export function correlation(of: Call): Sql {
-  const r = of('corr')
+export function correlation(call: Call): Sql {
+  const r = call('corr')
   return sql`if(isfinite(${r}) AND abs(${r}) > 1, sign(${r}), ${r})`
 }
 
@@ -78,7 +78,7 @@ function overFinite(value: Term, context: RenderContext): Call {
 }
 
 /** A statistic that any NaN or infinity makes NaN. */
-function moment(formula: (of: Call) => Sql): Method {
+function moment(formula: (call: Call) => Sql): Method {
   return aggregate((value, context) => {
     const result = formula(overFinite(value, context))
     if (isAlwaysFinite(value)) return { sql: result, shape: 'double' }
@@ -91,7 +91,7 @@ function moment(formula: (of: Call) => Sql): Method {
 }
 
 /** A moment that is divided by the deviation, so that equal values have none. Their variance may not round to zero. */
-function standardized(formula: (of: Call, count: Sql) => Sql): Method {
+function standardized(formula: (call: Call, count: Sql) => Sql): Method {
   return aggregate((value, context) => {
     const least = sql`CAST(${overRows(sql`min(${value})`, context)} AS DOUBLE)`
     const greatest = sql`CAST(${overRows(sql`max(${value})`, context)} AS DOUBLE)`
@@ -108,11 +108,11 @@ function standardized(formula: (of: Call, count: Sql) => Sql): Method {
 }
 
 /** DuckDB's is that of a sample, which needs three values. Two are always symmetric. */
-function populationSkewness(of: Call, n: Sql): Sql {
-  return sql`if(${n} = 2, 0, ${of('skewness')} * (${n} - 2) / sqrt(${n}) / sqrt(${n} - 1))`
+function populationSkewness(call: Call, n: Sql): Sql {
+  return sql`if(${n} = 2, 0, ${call('skewness')} * (${n} - 2) / sqrt(${n}) / sqrt(${n} - 1))`
 }
 
-function ofPairs(formula: (of: Call) => Sql): Method {
+function ofPairs(formula: (call: Call) => Sql): Method {
   return aggregate(
     (x, context, y) => ({
       sql: formula(name => overRows(sql`${keyword(name)}(${x}, ${y})`, context)),
