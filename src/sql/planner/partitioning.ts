@@ -1,5 +1,5 @@
 import type { Parallelism } from './steps/traffic.ts'
-import { sizeOf, type ScanPlanner } from './scan-planner.ts'
+import { bytesRead, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import { HashKeys, type CoPartitionGroup } from './keys/hash-keys.ts'
 import { bytesOfKeys, type Layouts, type RangeLayout } from './layouts.ts'
@@ -56,10 +56,10 @@ export async function partitioningOf(
     partitioned,
     broadcast: large.filter(each => !partitioned.includes(each)),
   })
-  const main = largest(rows.linear, sizeOf)
+  const main = largest(rows.linear, bytesRead)
   // A FULL join is linear in neither side, but both sides can be hashed by its keys together.
   const pair = largest((await HashKeys.of(rows.pairs, planning.binder)).pairs(), bytesOfKeys)
-  if (pair !== undefined && (main === undefined || bytesOfKeys(pair) > sizeOf(main)))
+  if (pair !== undefined && (main === undefined || bytesOfKeys(pair) > bytesRead(main)))
     return { by: 'full join', joinGroup: pair, ...partitioning(tablesOf(pair)) }
   if (main === undefined) return { by: 'nothing', ...partitioning([]) }
 
@@ -98,7 +98,7 @@ export function largeTablesOf(
 ): TableOccurrence[] {
   const parts = partsOfTables(occurrences, planning)
   const isLarge = (table: TableOccurrence): boolean => isLargeInput(table, parts, planning)
-  const main = largest(occurrences, sizeOf)
+  const main = largest(occurrences, bytesRead)
   if (main === undefined || !isLarge(main)) return occurrences.filter(isLarge)
   return occurrences.filter(each => isLarge(each) || isWorthShuffle(main, [each], parts, planning))
 }
@@ -111,10 +111,10 @@ function bestGroup(
   keys: HashKeys,
 ): CoPartitionGroup {
   const largeBytes = (tables: readonly TableOccurrence[]): number =>
-    large.reduce((sum, each) => sum + (tables.includes(each) ? sizeOf(each) : 0), 0)
+    large.reduce((sum, each) => sum + (tables.includes(each) ? bytesRead(each) : 0), 0)
   // A small tenants table must not cause large tables to be hashed by the tenant alone.
   const outranks = (follower: TableOccurrence, joinGroup: CoPartitionGroup): boolean =>
-    large.includes(follower) || largest(tablesOf(joinGroup).slice(1), sizeOf) === follower
+    large.includes(follower) || largest(tablesOf(joinGroup).slice(1), bytesRead) === follower
   const bestOf = (driving: TableOccurrence): CoPartitionGroup =>
     keys
       .groupsOf(driving, outranks)

@@ -5,7 +5,7 @@ import { costOf, joinCosts, type Cost } from './steps/cost-model.ts'
 import { PART_BYTES } from './steps/tuning.ts'
 import type { BaseTable } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'
-import { sizeOf, titleOf, type ScanPlanner } from './scan-planner.ts'
+import { bytesRead, titleOf, type ScanPlanner } from './scan-planner.ts'
 import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup, HashKey } from './keys/hash-keys.ts'
 import { spreadsNullKeys, shuffleByKeys, writtenByKeys } from './keys/shuffle-by-keys.ts'
@@ -159,7 +159,7 @@ export class Placer {
     const large = mayNeedBuckets
       ? others.filter(
           ({ occurrence }) =>
-            sizeOf(occurrence) * parts >= planning.tuning.wholeBytes ||
+            bytesRead(occurrence) * parts >= planning.tuning.wholeBytes ||
             isLargeInput(occurrence, parts, planning),
         )
       : []

@@ -127,9 +127,10 @@ async function placeWindows(
   if (ranged !== undefined) return ranged
   // The shuffle precedes joins and subqueries, so a computed key must not fail for the rows that they drop.
   const hashesDroppedRows = scannedBy(query, analysis) === undefined
-  const hashKeys = keys.map(async ({ own }) => {
-    if (hashesDroppedRows && isComputed({ own })) return await soleKeyOf({ occurrence: driving, own }, binder)
-    const text = await binder.printExpression(own)
+  const hashKeys = keys.map(async ({ overTable }) => {
+    if (hashesDroppedRows && isComputed({ overTable }))
+      return await soleKeyOf({ occurrence: driving, overTable }, binder)
+    const text = await binder.printExpression(overTable)
     return { text, title: text }
   })
   return await placer.byHash(driving, await Promise.all(hashKeys))

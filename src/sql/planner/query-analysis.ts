@@ -265,7 +265,7 @@ export class QueryAnalysis {
   #analyzeConjunct(conjunct: Expression, scope: Scope, filterable: readonly TableOccurrence[]): JoinLink[] {
     const single = overOneTable(conjunct, scope)
     if (single !== undefined && this.#isPerRow(conjunct) && filterable.includes(single.occurrence))
-      single.occurrence.conditions.push({ conjunct, own: single.own })
+      single.occurrence.conditions.push({ conjunct, overTable: single.overTable })
     if (conjunct.type === 'COMPARE_EQUAL' || conjunct.type === 'COMPARE_NOT_DISTINCT_FROM') {
       const { type, left, right } = conjunct
       const a = fieldsOf(left)

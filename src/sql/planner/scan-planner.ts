@@ -32,7 +32,7 @@ interface ScanOptions {
   assignment?: ScanAssignment | undefined
 }
 
-export function sizeOf({ relation, columns }: TableOccurrence): number {
+export function bytesRead({ relation, columns }: TableOccurrence): number {
   return bytesOf(relation, columns)
 }
 
@@ -68,15 +68,15 @@ export class ScanPlanner {
       const { constants } = relation.scan
       // The planner's DuckDB evaluates them, and it never runs udfs.
       const conditions = occurrence.conditions.filter(
-        ({ own }) =>
-          !this.#planning.binder.callsUdf(own) &&
-          ownExpressions(own).every(
+        ({ overTable }) =>
+          !this.#planning.binder.callsUdf(overTable) &&
+          ownExpressions(overTable).every(
             each => each.class !== 'COLUMN_REF' || constants.includes(each.column_names[0]!),
           ),
       )
       if (conditions.length === 0) continue
       const filter = new ZoneFilter(
-        conditions.map(({ own }) => own),
+        conditions.map(({ overTable }) => overTable),
         this.#planning.binder,
       )
       occurrence.relation = await filter.narrowed(relation)
@@ -90,7 +90,7 @@ export class ScanPlanner {
   isWorthPrescan(occurrence: TableOccurrence, readers: number): boolean {
     const { relation, conditions } = occurrence
     const isText = relation.kind === 'stored' && relation.columnFractions === undefined
-    const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
+    const sparedBytes = bytesRead(occurrence) * Math.max(1, readers - 1)
     const { catalog, tuning, workers } = this.#planning
     const isAlreadyFiltered = catalog.filtered.has(occurrence.name)
     if (sparedBytes < tuning.wholeBytes || isAlreadyFiltered) return false
@@ -99,12 +99,12 @@ export class ScanPlanner {
     const reducers = this.reducingTablesOf(occurrence)
     if (reducers.length === 0) return false
     const weight = weightOfAll([occurrence])
-    const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
+    const isLarge = bytesRead(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
     // The reducers' own bytes count only where several tasks on one machine could just as well read the whole table.
     if (isLarge || readers === 1 || workers.overNetwork === true) return true
     // Each prescan task reads the reducers in full, and the table's readers read them again.
-    const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
-    const reducerBytes = reducers.reduce((sum, reducer) => sum + sizeOf(reducer), 0)
+    const tasks = partsFor(bytesRead(occurrence), weight, this.#planning)
+    const reducerBytes = reducers.reduce((sum, reducer) => sum + bytesRead(reducer), 0)
     return sparedBytes - tasks * reducerBytes >= tuning.wholeBytes
   }
 
@@ -184,17 +184,20 @@ export class ScanPlanner {
     if (this.#analysis.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
     const rest = new NeededColumns(this.#analysis.query, conjuncts).of(table, relation)
-    const halvesBytes = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
+    const halvesBytes = bytesOf(relation, rest) <= bytesRead(occurrence) / 2
     return halvesBytes && rest.every(each => columns.includes(each)) ? rest : columns
   }
 
   /** Finds small, probably selective tables in which a column of this table must have a match. */
   #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: TypedColumn }[] {
-    const bytesMax = Math.min(REDUCER_FRACTION_MAX * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
+    const bytesMax = Math.min(
+      REDUCER_FRACTION_MAX * bytesRead(occurrence),
+      this.#planning.tuning.broadcastBytes,
+    )
     return this.#analysis.occurrences
       .filter(
         other =>
-          sizeOf(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
+          bytesRead(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
       )
       .filter(other => !this.#outnumbers(other, occurrence) && this.#isAffordable(other, occurrence))
       .flatMap(other => other.columns.map(column => ({ occurrence: other, column })))
@@ -209,7 +212,7 @@ export class ScanPlanner {
   #outnumbers(reducer: TableOccurrence, target: TableOccurrence): boolean {
     if (reducer.relation.kind !== 'exchange' || target.relation.kind !== 'stored') return false
     const targetRows = target.relation.splits.reduce((sum, { rows = Infinity }) => sum + rows, 0)
-    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    const tasks = partsFor(bytesRead(target), weightOfAll([target]), this.#planning)
     return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
   }
 
@@ -220,20 +223,23 @@ export class ScanPlanner {
   #isAffordable(reducer: TableOccurrence, target: TableOccurrence): boolean {
     const { workers, budgetBytes } = this.#planning
     if (workers.overNetwork !== true) return true
-    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    const tasks = partsFor(bytesRead(target), weightOfAll([target]), this.#planning)
     const bytes = broadcastBytes(reducer, peersHolding(new Map(), tasks, workers), workers)
-    const spareBytes = this.#analysis.occurrences.reduce((spare, each) => spare - sizeOf(each), budgetBytes)
+    const spareBytes = this.#analysis.occurrences.reduce(
+      (spare, each) => spare - bytesRead(each),
+      budgetBytes,
+    )
     return (
       bytes <=
       Math.max(
-        CHEAP_REDUCER_FRACTION * sizeOf(target),
-        Math.min(REDUCER_FRACTION_MAX * sizeOf(target), spareBytes),
+        CHEAP_REDUCER_FRACTION * bytesRead(target),
+        Math.min(REDUCER_FRACTION_MAX * bytesRead(target), spareBytes),
       )
     )
   }
 
   #printed(conditions: TableOccurrence['conditions']): Promise<string[]> {
-    return Promise.all(conditions.map(({ own }) => this.#planning.binder.printExpression(own)))
+    return Promise.all(conditions.map(({ overTable }) => this.#planning.binder.printExpression(overTable)))
   }
 }
 

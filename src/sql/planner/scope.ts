@@ -18,8 +18,8 @@ import { isMethodCall, withoutMethodCalls } from '../parser/method-calls.ts'
 export interface TableOccurrence extends View {
   table: BaseTable
   relation: Relation
-  /** Predicates that can be pushed into the scan. `own` uses the table's column names. */
-  conditions: { conjunct: Expression; own: Expression }[]
+  /** Predicates that can be pushed into the scan. `overTable` uses the table's column names. */
+  conditions: { conjunct: Expression; overTable: Expression }[]
 }
 
 /** The table column that a value comes from, unchanged or replaced by the NULL of an outer join. */
@@ -28,10 +28,10 @@ export interface ColumnOrigin {
   column: TypedColumn
 }
 
-/** Like `ColumnOrigin`, for an expression over one row. `own` uses the table's column names. */
+/** Like `ColumnOrigin`, for an expression over one row. `overTable` uses the table's column names. */
 interface Computed {
   occurrence: TableOccurrence
-  own: Expression
+  overTable: Expression
 }
 
 export type Term = ColumnOrigin | Computed
@@ -90,7 +90,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
     if (!isOrigin(term) || term.column.type.kind !== 'struct') return undefined
     return {
       occurrence: term.occurrence,
-      own: columnPath([term.column.name, ...fields]),
+      overTable: columnPath([term.column.name, ...fields]),
     }
   }
   // An alias, a whole row or an unknown column of this scope would shadow the outer one.
@@ -124,13 +124,13 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
   const [occurrence, ...others] = new Set([...terms.values()].map(term => term?.occurrence))
   // `coalesce(b.x, 0)` is 0 in rows that have no row of b.
   if (occurrence === undefined || others.length > 0 || !isPreserved(occurrence, scope)) return undefined
-  const substituted = [...terms.values()].flatMap(term => (term && !isOrigin(term) ? term.own : []))
+  const substituted = [...terms.values()].flatMap(term => (term && !isOrigin(term) ? term.overTable : []))
   if (ownExpressions(substituted).length > SUBSTITUTED_PARTS_MAX) return undefined
-  const own = rewritten(expression, each => {
+  const overTable = rewritten(expression, each => {
     const term = terms.get(each)
-    return term && (isOrigin(term) ? column(term.column.name) : term.own)
+    return term && (isOrigin(term) ? column(term.column.name) : term.overTable)
   })
-  return { occurrence, own: { ...own, alias: '' } }
+  return { occurrence, overTable: { ...overTable, alias: '' } }
 }
 
 /** These depend on one row, and their names are columns. That excludes subqueries, windows, lambdas and stars. */
@@ -151,7 +151,7 @@ const PLAIN_CLASSES = new Set([
 export function overOneTable(
   expression: Expression,
   scope: Scope,
-): { occurrence: TableOccurrence; own: Expression } | undefined {
+): { occurrence: TableOccurrence; overTable: Expression } | undefined {
   const parts = ownExpressions(expression)
   if (parts.some(each => !PLAIN_CLASSES.has(each.class) || isMethodCall(each))) return undefined
   const owners = new Set(
@@ -159,9 +159,9 @@ export function overOneTable(
   )
   const [occurrence] = owners
   if (occurrence === undefined || owners.size > 1) return undefined
-  const own = rewritten(expression, each => {
+  const overTable = rewritten(expression, each => {
     const origin = originOf(each, scope)
     return origin && column(origin.column.name)
   })
-  return { occurrence, own }
+  return { occurrence, overTable }
 }

@@ -63,7 +63,7 @@ async function skippingFiltersOf(
   for (const [name, [only, other]] of Map.groupBy(analysis.occurrences, occurrence => occurrence.name)) {
     const source = sources.get(name)!
     if (only === undefined || other !== undefined || source.skipping === undefined) continue
-    const conditions = only.conditions.map(({ own }) => own).filter(own => !binder.callsUdf(own))
+    const conditions = only.conditions.map(({ overTable }) => overTable).filter(own => !binder.callsUdf(own))
     const limit = source.isTiny
       ? undefined
       : await scanLimitOf(only, limited, { analysis, functions, binder })

@@ -14,7 +14,7 @@
  */
 import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { largest } from '../../planner/planner-context.ts'
-import { sizeOf } from '../../planner/scan-planner.ts'
+import { bytesRead } from '../../planner/scan-planner.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
@@ -62,11 +62,13 @@ function filteredReducers(
   { by, partitioned, parts }: PartitioningEstimate,
   { analysis, tuning }: SelectRuleContext,
 ): TableOccurrence[] {
-  const inPlace = by === 'range' ? partitioned : [largest(analysis.rows.linear, sizeOf)]
+  const inPlace = by === 'range' ? partitioned : [largest(analysis.rows.linear, bytesRead)]
   const moved = analysis.occurrences.filter(each => !inPlace.includes(each))
   // If all tasks together read less than `wholeBytes` of the target, another step would not pay.
   const mayReduce = (reducer: TableOccurrence, target: TableOccurrence): boolean =>
-    moved.includes(target) && sizeOf(target) > sizeOf(reducer) && sizeOf(target) * parts >= tuning.wholeBytes
+    moved.includes(target) &&
+    bytesRead(target) > bytesRead(reducer) &&
+    bytesRead(target) * parts >= tuning.wholeBytes
   return moved.filter(
     reducer =>
       reducer.conditions.length > 0 &&

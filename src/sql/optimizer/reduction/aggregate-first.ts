@@ -122,8 +122,8 @@ function movedAggregates(
     const isConstant = ownExpressions(call).every(
       ({ class: kind }) => kind === 'FUNCTION' || kind === 'CONSTANT',
     )
-    const found = isConstant ? { occurrence: grouped, own: call } : overOneTable(call, analysis.rows)
-    const overTable = found?.occurrence === grouped ? found.own : undefined
+    const found = isConstant ? { occurrence: grouped, overTable: call } : overOneTable(call, analysis.rows)
+    const overTable = found?.occurrence === grouped ? found.overTable : undefined
     if (overTable?.class === 'FUNCTION' && !call.distinct && isMergeable(call)) moved.set(call, overTable)
     else if (!call.distinct && !IGNORE_DUPLICATES.has(call.function_name)) return undefined
   }
@@ -149,7 +149,7 @@ async function withGroups(
   const keyColumns = keys.map(({ name }) => column(name))
   const groups: Select = {
     ...select([...keyColumns, ...partials.items], table(grouped.name)),
-    where_clause: conjunction(grouped.conditions.map(({ own }) => own)),
+    where_clause: conjunction(grouped.conditions.map(({ overTable }) => overTable)),
     ...groupedBy(keyColumns),
   }
   const columns = await binder.describe(groups)

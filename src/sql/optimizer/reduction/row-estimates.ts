@@ -79,7 +79,7 @@ export async function selectivityOf(
     const [name, other] = new Set(ownExpressions(filter).flatMap(nameParts))
     return other === undefined ? relation.columns.find(each => each.name === name) : undefined
   }
-  const all = conditions.map(({ own }) => own)
+  const all = conditions.map(({ overTable }) => overTable)
   for (const [column, filters] of Map.groupBy(all, onlyColumnOf)) {
     const tried = column && (await triedSelectivity(filters, relation, column, binder))
     selectivity *=

@@ -17,7 +17,7 @@ import { NotDistributable } from '../../parser/not-distributable.ts'
 import { copied, replaceNode, type Select } from '../../parser/tree.ts'
 import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { largest, partsOfTables } from '../../planner/planner-context.ts'
-import { ScanPlanner, sizeOf } from '../../planner/scan-planner.ts'
+import { ScanPlanner, bytesRead } from '../../planner/scan-planner.ts'
 import { isOrigin, type TableOccurrence } from '../../planner/scope.ts'
 import { bytesOf, VALUE_BYTES, weightOf, weightOfAll } from '../../planner/steps/relation.ts'
 import { SHUFFLE_COST } from '../../planner/steps/tuning.ts'
@@ -68,7 +68,7 @@ async function tablesToJoinFirst(
   const { occurrences, graph, rows } = analysis
   // A subquery that aggregates the outer rows makes the whole query run in one task.
   if (analysis.hasOuterAggregate) return undefined
-  const main = largest(rows.linear, sizeOf)
+  const main = largest(rows.linear, bytesRead)
   // No side of a FULL join can be divided alone.
   if (main === undefined) return undefined
   // An earlier step has reduced these rows already, as in this rule's own output.

@@ -97,7 +97,7 @@ export function windowKeysOf({ partitions, orders }: WindowCall): Expression[] {
 
 /** Returns a sample of the keys if one is so frequent that its task would be overloaded. They all come from the table `driving`. */
 export async function skewOf(
-  { driving, keys }: { driving: TableOccurrence; keys: readonly { own: Expression }[] },
+  { driving, keys }: { driving: TableOccurrence; keys: readonly { overTable: Expression }[] },
   context: SelectRuleContext,
 ): Promise<Sample | undefined> {
   if (!isWorthSampling(driving, context)) return undefined
@@ -106,7 +106,7 @@ export async function skewOf(
   const scan = await scanPlanner.scan(driving)
   const texts: string[] = []
   for (const key of keys) {
-    const text = await context.binder.printExpression(forTry(key.own, context.binder))
+    const text = await context.binder.printExpression(forTry(key.overTable, context.binder))
     texts.push(isComputed(key) ? nullOnError(text, identifier(scan.columns[0]!.name)) : text)
   }
   return await skewedSampleOf(scan, blobLiteral(''), texts.join(', '), context)

@@ -209,9 +209,9 @@ async function hashKeyOf(
       ...(mayBeNull(occurrence, column) && { isPresent: `${name} IS NOT NULL` }),
     }
   }
-  const title = await binder.printExpression(term.own)
-  const tried = await binder.printExpression(forTry(term.own, binder))
-  const [anyColumn] = ownExpressions(term.own).flatMap(nameParts)
+  const title = await binder.printExpression(term.overTable)
+  const tried = await binder.printExpression(forTry(term.overTable, binder))
+  const [anyColumn] = ownExpressions(term.overTable).flatMap(nameParts)
   const text = nullOnError(`(${tried})${casts.join('')}`, identifier(anyColumn!))
   // TRY refuses some expressions, and this then throws.
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)

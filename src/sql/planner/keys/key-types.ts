@@ -20,7 +20,7 @@ import { isOrigin, type Term } from '../scope.ts'
 /** @throws NotDistributable where it does not bind over its table alone */
 export async function typeOf(term: Term, binder: Binder): Promise<DataType> {
   if (isOrigin(term)) return term.column.type
-  return (await binder.describe(select([term.own], table(term.occurrence.name))))[0]!.type
+  return (await binder.describe(select([term.overTable], table(term.occurrence.name))))[0]!.type
 }
 
 /** The type in which `=` compares values of two types. Undefined where that is not certain. */

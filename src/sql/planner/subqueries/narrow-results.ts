@@ -83,7 +83,7 @@ export async function usesOf(
       ),
       // The reader repeats its conditions, so a udf in them would be called twice.
       conditions: references.map(({ conditions }) =>
-        conditions.map(condition => condition.own).filter(each => !binder.callsUdf(each)),
+        conditions.map(condition => condition.overTable).filter(each => !binder.callsUdf(each)),
       ),
       // Buckets suit the join of one reader, and would lose an order.
       nextJoin: references.length > 1 || isSorted ? undefined : await nextJoinOf(first, analysis, planning),

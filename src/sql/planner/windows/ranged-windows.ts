@@ -215,7 +215,7 @@ function followsRanges({ driving, terms, maySplitTies }: RangeKeys, windowed: Wi
     const term = terms[at]!
     return (
       found?.occurrence === driving &&
-      signature(found.own) === signature(term.own) &&
+      signature(found.overTable) === signature(term.overTable) &&
       direction === term.direction
     )
   })

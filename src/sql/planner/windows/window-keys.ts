@@ -3,7 +3,7 @@ import { conjuncts, isPlainStar, select, signature } from '../../parser/nodes.ts
 import type { Expression, Select, WindowCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
-import { sizeOf } from '../scan-planner.ts'
+import { bytesRead } from '../scan-planner.ts'
 import type { QueryAnalysis } from '../query-analysis.ts'
 import { exceedsTask, largest, type PlannerContext } from '../planner-context.ts'
 import { hasSortKey, isHeavy, sortKey, type SortTerm } from '../sampled-ranges.ts'
@@ -22,7 +22,7 @@ import type { SharedWindowSpec } from './window-frames.ts'
 export interface RangeKeys extends SharedWindowSpec {
   driving: TableOccurrence
   /** PARTITION BY, then ORDER BY, as the table names them. */
-  terms: { own: Expression; direction: string }[]
+  terms: { overTable: Expression; direction: string }[]
   /** Sort keys of PARTITION BY and of ORDER BY: as the query names its columns, and as the table does. */
   inQuery: { partition: string; order: string }
   inTable: { partition: string; order: string }
@@ -43,7 +43,7 @@ export async function rangeKeysOf(
   const expressions = [...partitions, ...orders.map(each => each.expression)]
   const directions = [...partitions.map(() => 'ASC NULLS LAST'), ...orders.map(directionOf)]
   const found = expressions.map(each => overOneTable(each, rows))
-  const driving = expressions.length === 0 ? largest(rows.linear, sizeOf) : found[0]?.occurrence
+  const driving = expressions.length === 0 ? largest(rows.linear, bytesRead) : found[0]?.occurrence
   if (driving === undefined || found.some(each => each?.occurrence !== driving))
     throw new NotDistributable('the keys of its windows are not of one table')
   // Such as the right side of a LEFT JOIN: each task would add unmatched rows of its own.
@@ -66,26 +66,26 @@ export async function rangeKeysOf(
       order: sortKey(terms.slice(partitions.length)),
     }
   }
-  const terms = found.map((each, at) => ({ own: each!.own, direction: directions[at]! }))
-  const inTable = await sortKeysOf(terms.map(({ own }) => own))
+  const terms = found.map((each, at) => ({ overTable: each!.overTable, direction: directions[at]! }))
+  const inTable = await sortKeysOf(terms.map(({ overTable }) => overTable))
   return { ...spec, driving, terms, inQuery: await sortKeysOf(expressions), inTable }
 }
 
 /** Whether the key is an expression, which may raise an error, as a cast can. */
-export function isComputed({ own }: { own: Expression }): boolean {
-  return own.class !== 'COLUMN_REF'
+export function isComputed({ overTable }: { overTable: Expression }): boolean {
+  return overTable.class !== 'COLUMN_REF'
 }
 
 /** The keys that all windows are partitioned by, of the largest table that has any. Undefined if there are none. */
 export function commonKeysOf(
   windows: readonly WindowCall[],
   { rows }: QueryAnalysis,
-): { driving: TableOccurrence; keys: { key: Expression; own: Expression }[] } | undefined {
+): { driving: TableOccurrence; keys: { key: Expression; overTable: Expression }[] } | undefined {
   const [first = [], ...others] = windows.map(({ partitions }) =>
     partitions.flatMap(key => {
       const found = overOneTable(key, rows)
       return found !== undefined && rows.linear.includes(found.occurrence)
-        ? [{ ...found, key, meaning: found.occurrence.name + signature(found.own) }]
+        ? [{ ...found, key, meaning: found.occurrence.name + signature(found.overTable) }]
         : []
     }),
   )
@@ -94,7 +94,7 @@ export function commonKeysOf(
   )
   const driving = largest(
     common.map(({ occurrence }) => occurrence),
-    sizeOf,
+    bytesRead,
   )
   return driving && { driving, keys: common.filter(({ occurrence }) => occurrence === driving) }
 }
