@@ -141,10 +141,6 @@ export interface ParsedStatement {
   run(session: Session): Promise<Outcome>
 }
 
-export function counted(count: number, thing: string): string {
-  return `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
-}
-
 /** Restores the exact case of column names, because SQL is case-insensitive and saves are not. */
 export function spelledAs(columns: readonly TypedColumn[], names: readonly string[]): string[] {
   return names.map(name => columns.find(each => folded(each.name) === folded(name))?.name ?? name)

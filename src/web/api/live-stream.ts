@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../base/time/backoff.ts'
 import { sleep } from '../../base/index.ts'
 import type { RouteParts, RequestContext } from '../route.ts'
 import { PAGE } from './config.ts'
@@ -23,8 +24,7 @@ export async function* liveStream(
     return before !== version
   }
   const granted = grant()
-  // Start with short pauses, so that the first polls reach the page quickly.
-  let pauseMs = PAGE.liveEveryMs / 16
+  let rounds = 0
   // The stream ends with its token, which may expire or be replaced by a key rotation.
   while (grant()?.scope === granted?.scope) {
     const nowMs = Date.now()
@@ -39,7 +39,8 @@ export async function* liveStream(
     const isBehind = job?.isFull === true
     text += job?.take() ?? ''
     if (text !== '') yield text
+    // Start with short pauses, so that the first polls reach the page quickly.
+    const pauseMs = exponentialBackoff(PAGE.liveEveryMs / 16, rounds++, PAGE.liveEveryMs)
     await sleep(isBehind ? 0 : pauseMs, { signal })
-    pauseMs = Math.min(PAGE.liveEveryMs, pauseMs * 2)
   }
 }

@@ -22,11 +22,11 @@ const USUAL_NAMES: readonly (readonly [expression: RegExp, type: string])[] = [
 export function helpOn(given: string): string {
   const subject = given.trim().replace(/\(\)?$/, '')
   const entry = entryOf(subject)
-  if (entry !== undefined) return textOf(entry)
+  if (entry !== undefined) return plainText(entry)
   const name = subject.slice(subject.lastIndexOf('.') + 1)
   const members = [...reference().values()].flatMap(each => each.members.get(name) ?? [])
   const namesakes = [...new Set(members)]
-  if (namesakes.length === 1 && name === subject) return textOf(namesakes[0]!)
+  if (namesakes.length === 1 && name === subject) return plainText(namesakes[0]!)
   const advice = namesakes.length === 0 ? ['df.sample', 'count'] : namesakes.map(({ title }) => title)
   const reason = `the reference has no entry for ${subject}: try .help ${advice.join(', .help ')}`
   throw new ShoalError('CONFIG_INVALID', { option: '.help', reason }, reason)
@@ -34,11 +34,11 @@ export function helpOn(given: string): string {
 
 function entryOf(subject: string): Entry | undefined {
   const [, owner, name = ''] = /^([^]+)\.([\w$]+)$/.exec(subject) ?? []
-  if (owner === undefined) return typeOf(subject)
-  return inferred(owner)?.members?.get(name) ?? typeOf(owner)?.members.get(name)
+  if (owner === undefined) return entryOfType(subject)
+  return inferred(owner)?.members?.get(name) ?? entryOfType(owner)?.members.get(name)
 }
 
-function typeOf(expression: string): Entry | undefined {
+function entryOfType(expression: string): Entry | undefined {
   const usual = USUAL_NAMES.find(([pattern]) => pattern.test(expression))?.[1]
   return reference().get(inferred(expression)?.type ?? usual ?? expression)
 }
@@ -50,7 +50,7 @@ function inferred(expression: string): Inferred | undefined {
 }
 
 /** Code is indented, and links lose their targets. */
-function textOf({ title, markdown }: Entry): string {
+function plainText({ title, markdown }: Entry): string {
   const parts = markdown.split(/^```\w*(?:\n|$)/m).map((part, at) =>
     at % 2 === 1
       ? part.replaceAll(/^(?=.)/gm, '    ')

@@ -1,3 +1,4 @@
+import { truncate } from '../../../base/printable.ts'
 import { printColumns } from '../../../rows/types/duckdb-types.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
@@ -110,7 +111,7 @@ function labelOf(step: Step): string {
   const { how, operations } = step
   // The description of a single task only says why it is one.
   const label = `sql: ${how === 'whole' && operations ? operations.join(', ') : `${how}, ${descriptionOf(step)}`}`
-  return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
+  return truncate(label, LABEL_CHARS_MAX)
 }
 
 /** Merges adjacent row groups of a block. Most ranges then recur across queries, which can share the cached copies. */

@@ -1,3 +1,4 @@
+import { groupedCount } from '../../../base/units.ts'
 import { fractionOf, sumOf } from './loads.ts'
 import type { Load, ProfiledStep, StepInput } from './step.ts'
 import { profileLines } from '../../../rdd/events/job-profile.ts'
@@ -13,7 +14,7 @@ export function planText(steps: readonly ProfiledStep[], withLoads: boolean): st
     const number = `${index + 1}. `
     const output = rows === undefined ? '' : ` → ${loadText({ rows, bytes })}`
     const name = operations === undefined ? '' : `[${operations.join(', ')}] `
-    const line = `${number}${name}${how} (${counted(parts, 'task')}): ${what}${output}`
+    const line = `${number}${name}${how} (${groupedCount(parts, 'task')}): ${what}${output}`
     if (!withLoads) return [line]
     const indent = ' '.repeat(number.length)
     const times = (profile ? profileLines(profile) : ['not profiled: it ran earlier']).map(
@@ -33,14 +34,14 @@ export function planText(steps: readonly ProfiledStep[], withLoads: boolean): st
 }
 
 export function loadText({ rows, bytes }: Load): string {
-  return rows === undefined ? sizeText(bytes) : `${counted(rows, 'row')}, ${sizeText(bytes)}`
+  return rows === undefined ? sizeText(bytes) : `${groupedCount(rows, 'row')}, ${sizeText(bytes)}`
 }
 
 export function fractionText(load: Load, whole: Load): string {
   const amounts =
     load.rows === undefined || whole.rows === undefined
       ? `${sizeText(load.bytes)} of ${sizeText(whole.bytes)}`
-      : `${load.rows.toLocaleString('en-US')} of ${counted(whole.rows, 'row')}`
+      : `${load.rows.toLocaleString('en-US')} of ${groupedCount(whole.rows, 'row')}`
   return `${amounts} (${Math.round(100 * fractionOf(load, whole))}%)`
 }
 
@@ -48,10 +49,6 @@ export function tablesText(inputs: readonly StepInput[]): string {
   const tables = [...new Set(inputs.flatMap(input => input.tables))]
   const more = tables.length > TABLES_MAX ? ` and ${tables.length - TABLES_MAX} more` : ''
   return (tables.slice(0, TABLES_MAX).join(', ') || 'an earlier step') + more
-}
-
-function counted(count: number, thing: string): string {
-  return `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
 }
 
 function sizeText(bytes: number): string {

@@ -1,3 +1,4 @@
+import { groupedCount } from '../../../base/units.ts'
 import { beginStep, noteChangedRows } from '../../../rdd/plan/write-origin.ts'
 import { fieldNamed, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
@@ -13,7 +14,7 @@ import type { TableColumn } from '../../sources/table-source.ts'
 import { widenTable } from '../alter/change-types.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, indexOfWord, type Tokens } from '../script.ts'
-import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
+import { type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
 import { withTargetTypes } from '../target-types.ts'
 import { Target } from '../target.ts'
 import { textOf } from './assignments.ts'
@@ -314,8 +315,8 @@ function metricsOf(
 }
 
 function summaryOf(command: string, { updated, deleted, inserted }: StagedChange['counts']): string {
-  const updates = `updated ${counted(updated, 'row')}`
-  const deletes = `deleted ${counted(deleted, 'row')}`
-  if (command === 'MERGE') return `${updates}, ${deletes} and inserted ${counted(inserted, 'row')} in`
+  const updates = `updated ${groupedCount(updated, 'row')}`
+  const deletes = `deleted ${groupedCount(deleted, 'row')}`
+  if (command === 'MERGE') return `${updates}, ${deletes} and inserted ${groupedCount(inserted, 'row')} in`
   return command === 'UPDATE' ? `${updates} in` : `${deletes} from`
 }

@@ -1,3 +1,4 @@
+import { truncateToFit } from '../../../base/printable.ts'
 import {
   groupJobs,
   groupStatements,
@@ -118,7 +119,7 @@ export function doneOf(jobs: readonly ListedJob[]): number {
 }
 
 function beginningOf(text: string): string {
-  return text.length <= NAME_CHARS ? text : `${text.slice(0, NAME_CHARS - 1).toWellFormed()}…`
+  return truncateToFit(text, NAME_CHARS)
 }
 
 /** Each step is one bar. */

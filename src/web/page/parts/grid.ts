@@ -1,4 +1,5 @@
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { truncateToFit } from '../../../base/printable.ts'
 import { isNumeric } from '../../../rows/types/data-type.ts'
 import { parseSqlType } from '../../../rows/types/duckdb-types.ts'
 import type { Cell, ResultColumn } from '../model/result-rows.ts'
@@ -59,7 +60,7 @@ export function Grid({ label, columns, count, rowAt }: GridProps): Child {
 
   const kinds = columns.map(({ type }) => isNumeric(parseSqlType(type)) && 'num')
   const cell = (value: Cell, row: number, column: number): Child => {
-    const text = clipped(value ?? 'NULL', CELL_CHARS_MAX).replaceAll(/\r?\n|\r/g, '↵')
+    const text = truncateToFit(value ?? 'NULL', CELL_CHARS_MAX).replaceAll(/\r?\n|\r/g, '↵')
     const isActive = active?.[0] === row && active[1] === column
     widths[column] = Math.max(widths[column] ?? 0, text.length)
     return el(
@@ -84,8 +85,8 @@ export function Grid({ label, columns, count, rowAt }: GridProps): Child {
     el(
       'th',
       { scope: 'col', class: classes(kinds[column]), title: `${name} ${type}` },
-      el('b', { style: { minWidth: `${widths[column] ?? 0}ch` } }, clipped(name, CELL_CHARS_MAX)),
-      el('small', clipped(type, CELL_CHARS_MAX / 2)),
+      el('b', { style: { minWidth: `${widths[column] ?? 0}ch` } }, truncateToFit(name, CELL_CHARS_MAX)),
+      el('small', truncateToFit(type, CELL_CHARS_MAX / 2)),
     ),
   )
   const isActiveShown = active !== undefined && active[0] >= first && active[0] < first + shown
@@ -126,7 +127,7 @@ function detail(column: ResultColumn | undefined, row: number, value: Cell | und
   return el(
     'div.grid-detail',
     el('small', `Row ${whole(row + 1)} · ${column?.name} · ${column?.type}`),
-    scrolling('Selected value', el('pre', clipped(value ?? 'NULL', DETAIL_CHARS_MAX))),
+    scrolling('Selected value', el('pre', truncateToFit(value ?? 'NULL', DETAIL_CHARS_MAX))),
   )
 }
 
@@ -148,8 +149,4 @@ function moved({ key, ctrlKey, metaKey, altKey }: KeyboardEvent, [row, column]: 
 
 function within(value: number, least: number, most: number): number {
   return Math.min(Math.max(value, least), most)
-}
-
-function clipped(text: string, max: number): string {
-  return text.length <= max ? text : `${text.slice(0, max - 1).toWellFormed()}…`
 }
