@@ -6,6 +6,7 @@
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { Argument, Command, Option } from 'commander'
+import { messageOf } from '../../src/base/caught-value.ts'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { analytics, type AnalyticsOptions } from './analytics/analytics.ts'
 import { stopAll } from './bench-mesh.ts'
@@ -335,7 +336,7 @@ const program = new Command('npm run bench --')
 try {
   program.parse()
 } catch (error) {
-  program.error(error instanceof Error ? error.message : String(error))
+  program.error(messageOf(error))
 }
 const options = program.opts<BenchOptions & { repeat: number }>()
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

@@ -1,3 +1,4 @@
+import { messageOf } from './caught-value.ts'
 import { truncate } from './printable.ts'
 import { decodeThrown } from './thrown-value.ts'
 
@@ -215,7 +216,7 @@ export function toWire(error: unknown): WireError {
   const reason = error instanceof Error ? (error.stack ?? error.message) : String(error)
   return {
     code: 'INTERNAL',
-    message: error instanceof Error ? error.message : String(error),
+    message: messageOf(error),
     details: { reason },
   }
 }

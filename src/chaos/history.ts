@@ -1,6 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { z } from 'zod'
+import { messageOf } from '../base/caught-value.ts'
 import { parseJson, ShoalError } from '../base/index.ts'
 import { operationSchema, type Operation, type Outcome } from './operation.ts'
 
@@ -121,6 +122,6 @@ function opened(path: string): number {
 }
 
 function localFile(path: string, cause: unknown): ShoalError {
-  const reason = cause instanceof Error ? cause.message : String(cause)
+  const reason = messageOf(cause)
   return new ShoalError('LOCAL_FILE', { path, reason }, `history ${path}: ${reason}`, { cause })
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { parseEnv } from 'node:util'
 import type { Command, Option } from 'commander'
+import { messageOf } from '../base/caught-value.ts'
 import { invalidOption, ShoalError } from '../base/errors.ts'
 import { several } from './settings.ts'
 
@@ -41,7 +42,7 @@ function readSettings(file: string, own: readonly Option[]): Record<string, stri
   try {
     settings = parseEnv(readFileSync(file, 'utf8'))
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     throw new ShoalError('LOCAL_FILE', { path: file, reason }, `cannot read the settings: ${reason}`)
   }
   const known = [...own.map(variableOf), ...OTHERS]

@@ -1,3 +1,4 @@
+import { messageOf } from '../base/caught-value.ts'
 import { ShoalError } from '../base/index.ts'
 import { portablePath } from '../base/machine-paths.ts'
 import { ClosureReader, ClosureWriter } from './byte-stream.ts'
@@ -154,7 +155,7 @@ export function decodeClosure(bytes: Uint8Array): ClosureGraph {
 }
 
 export function badClosure(error: unknown): ShoalError<'BAD_MESSAGE'> {
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = messageOf(error)
   return new ShoalError(
     'BAD_MESSAGE',
     { type: 'closure', reason },

@@ -8,7 +8,7 @@ import { cleanUp, type TableCase } from './case.ts'
 import { checkContent, readWithDuckDb } from './checks.ts'
 import {
   costText,
-  messageOf,
+  describeFailure,
   PEERS,
   printResult,
   processorSecondsOf,
@@ -54,7 +54,7 @@ async function runSpark(spark: EngineProcess, job: TableCase, input: string, lab
     printResult(label, costText(cost))
     return cost.processorSeconds
   } catch (error) {
-    printResult(label, '', `with: ${messageOf(error)}`)
+    printResult(label, '', `with: ${describeFailure(error)}`)
     return Number.NaN
   }
 }

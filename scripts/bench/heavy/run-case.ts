@@ -1,3 +1,4 @@
+import { messageOf } from '../../../src/base/caught-value.ts'
 import { ShoalError, type Mesh } from '../../../src/index.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import { median, ms, type Figure } from '../figures.ts'
@@ -38,7 +39,7 @@ export async function runCases(
     await using mesh = await bench.attach()
     outcomes.push(await runCase(bench, mesh, job, labelOf(job)))
     await cleanUp(bench.mesh, job, cases.slice(at + 1)).catch((error: unknown) => {
-      console.log(`  its files stay: ${messageOf(error)}`)
+      console.log(`  its files stay: ${describeFailure(error)}`)
     })
   }
   return outcomes
@@ -55,7 +56,7 @@ export async function runCase(bench: BenchMesh, mesh: Mesh, job: Case, label: st
     if ((await bench.localPeers()).length < PEERS) outcome.failure = 'because a peer has exited'
     else outcome.killed = (await killedWorkers(bench)) - killedBefore
   } catch (error) {
-    outcome.failure ??= `to count killed workers: ${messageOf(error)}`
+    outcome.failure ??= `to count killed workers: ${describeFailure(error)}`
   }
   const { cost, failure, peakBytes, killed } = outcome
   const facts = [
@@ -91,7 +92,7 @@ async function attempt(mesh: Mesh, job: Case, pids: number[], outcome: Outcome):
     startMs = performance.now()
     await Promise.race([job.check?.(mesh), overdue.promise])
   } catch (error) {
-    outcome.failure = `in its ${phase} after ${ms(performance.now() - startMs)}: ${messageOf(error)}`
+    outcome.failure = `in its ${phase} after ${ms(performance.now() - startMs)}: ${describeFailure(error)}`
   }
 }
 
@@ -104,9 +105,9 @@ export function costText({ wallSeconds, processorSeconds }: Cost): string {
   return `${wallSeconds.toFixed(1)} s, ${processorSeconds.toFixed(1)} processor s`
 }
 
-export function messageOf(error: unknown): string {
+export function describeFailure(error: unknown): string {
   const code = error instanceof ShoalError ? `${error.code} ` : ''
-  const message = error instanceof Error ? error.message : String(error)
+  const message = messageOf(error)
   return code + message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_LENGTH)
 }
 

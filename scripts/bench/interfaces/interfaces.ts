@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { messageOf } from '../../../src/base/caught-value.ts'
 import { ms, type Figures } from '../figures.ts'
 import { CASES } from './all-cases.ts'
 import { BASELINES } from './baselines.ts'
@@ -76,7 +77,7 @@ export async function interfaces(figures: Figures, options: InterfacesOptions): 
       await reportGrowth(figures, name, usual, large)
       await reportBaseline(figures, name, large)
     } catch (error) {
-      console.error(`  ${name} has failed: ${error instanceof Error ? error.message : String(error)}`)
+      console.error(`  ${name} has failed: ${messageOf(error)}`)
       figures.add({ name, value: 'failed', score: Infinity, target: { atMost: GROWTH_MAX } })
       process.exitCode = 1
     }

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import { constants, createGunzip, createZstdDecompress } from 'node:zlib'
+import { messageOf } from '../caught-value.ts'
 import { peekStream } from './peek-stream.ts'
 import { badContent } from './bad-content.ts'
 import { corruptFile } from './corrupt-file.ts'
@@ -64,7 +65,7 @@ export async function* decompressStream(
     if (failure.error !== undefined && !(failure.error instanceof ZstdFrameError)) throw failure.error
     if (error instanceof Error && 'code' in error && error.code === WINDOW_TOO_LARGE)
       throw badContent(path, LONG_WINDOW, error)
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     throw corruptFile(
       path,
       `it begins as ${compression} but cannot be decompressed (${reason}); read its bytes with cat`,

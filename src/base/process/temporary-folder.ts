@@ -1,6 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { messageOf } from '../caught-value.ts'
 import { ShoalError } from '../errors.ts'
 import { isWindows } from '../machine-paths.ts'
 
@@ -15,7 +16,7 @@ export function makeTemporaryFolder(prefix: string): string {
 
 /** Explains a failed write below the system's temporary directory, which may be read-only, full or missing. */
 export function temporaryFileError(cause: unknown): ShoalError<'LOCAL_FILE'> {
-  const [path, reason] = [tmpdir(), cause instanceof Error ? cause.message : String(cause)]
+  const [path, reason] = [tmpdir(), messageOf(cause)]
   const text = `cannot use temporary files in ${path} (set ${isWindows() ? 'TEMP' : 'TMPDIR'} to a writable directory): ${reason}`
   return new ShoalError('LOCAL_FILE', { path, reason }, text, { cause })
 }

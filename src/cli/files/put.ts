@@ -1,4 +1,5 @@
 import { posix, resolve } from 'node:path'
+import { messageOf } from '../../base/caught-value.ts'
 import { hasCode, invalidPath, ShoalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import type { ClientPutOptions } from '../../dht/index.ts'
@@ -187,7 +188,7 @@ async function withResumeHint<T>(work: Promise<T>, { resume }: PutOptions): Prom
 }
 
 function retryLine(error: unknown, resumedAt: number): string {
-  const why = error instanceof Error ? error.message : String(error)
+  const why = messageOf(error)
   return `${why}; retrying${resumedAt > 0 ? ` after the first ${humanBytes(resumedAt)}` : ''}`
 }
 

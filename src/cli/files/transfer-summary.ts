@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import type { PutReply } from '../../dht/client.ts'
@@ -91,7 +92,7 @@ export class TransferSummary {
       failed: this.#failed.map(({ path, error }) => ({
         path,
         error: error instanceof ShoalError ? error.code : 'INTERNAL',
-        message: error instanceof Error ? error.message : String(error),
+        message: messageOf(error),
       })),
     }
   }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { rename, rm, writeFile } from 'node:fs/promises'
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { hadoopTokenFile, type HadoopService } from '../../web/hadoop-token.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
@@ -26,7 +27,7 @@ export async function writeHadoopToken(
     await rename(draft, path)
   } catch (error) {
     await rm(draft, { force: true }).catch(() => {})
-    const [reason = ''] = (error instanceof Error ? error.message : String(error)).split(',', 1)
+    const [reason = ''] = messageOf(error).split(',', 1)
     throw new ShoalError('LOCAL_FILE', { path, reason }, `cannot write ${path}: ${reason}`)
   }
 }

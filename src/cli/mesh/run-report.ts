@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util'
+import { messageOf } from '../../base/caught-value.ts'
 import { statusOf, type JobListing, type MeshOperations, type RunOutput } from '../../node/control.ts'
 import { findRun, type ListedRun } from '../job/follow-run.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
@@ -42,7 +43,7 @@ export async function runDetails(
     return { ...run, output }
   } catch (error) {
     signal.throwIfAborted()
-    return { ...run, output, outputError: error instanceof Error ? error.message : String(error) }
+    return { ...run, output, outputError: messageOf(error) }
   }
 }
 

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
 import type { HttpServer, HttpServerOptions } from '../../web/index.ts'
@@ -121,7 +122,7 @@ async function readPem(path: string): Promise<Buffer> {
   try {
     return await readFile(path)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     throw new ShoalError('LOCAL_FILE', { path, reason }, `cannot read ${path}: ${reason}`)
   }
 }

@@ -3,6 +3,7 @@ import { lstat, mkdir, realpath, symlink } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { messageOf } from '../../base/caught-value.ts'
 import { sleep } from '../../base/time/deadline.ts'
 import { fromWire, hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
 import { adaptiveClock } from '../../base/time/overload.ts'
@@ -250,7 +251,7 @@ async function makeDataDirectory(
     await mkdir(data ?? path, { recursive: true, mode: 0o700 })
     if (data !== undefined) await symlink(resolve(data), path)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     const text = `cannot create the data directory: ${reason}. Run the command again with another --data`
     throw new ShoalError('DATA_DIR_INVALID', { directory: data ?? path, reason }, text)
   }

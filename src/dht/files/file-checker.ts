@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { messageOf } from '../../base/caught-value.ts'
 import { hasCode, sleep, type BlockId, type PeerId, inParallel } from '../../base/index.ts'
 import type { BlockHealth } from '../health/block-health.ts'
 import { livePermanentPeers, type FileServicePorts } from '../file-ports.ts'
@@ -212,7 +213,7 @@ export class FileChecker {
       }
     } catch (error) {
       signal.throwIfAborted()
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       return { ...named, found: 'unknown', now: 'unknown', reason }
     }
   }

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { messageOf } from '../../base/caught-value.ts'
 import { hasCode, withDeadline, type AbortOptions, type BlockId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
@@ -40,7 +41,7 @@ export class OrphanCollector implements AsyncDisposable {
   start(): void {
     this.#timer ??= setInterval(() => {
       this.#sweepIfNeeded().catch((error: unknown) => {
-        const reason = error instanceof Error ? error.message : String(error)
+        const reason = messageOf(error)
         // Expected while there is no leader, when nothing may be deleted.
         if (hasCode(error, 'NO_QUORUM') || this.#stop.signal.aborted) return
         this.#ports.log.warn({ reason }, 'could not scan for orphaned blocks')

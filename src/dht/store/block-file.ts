@@ -1,5 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 /**
@@ -157,7 +158,7 @@ export function diskError(error: unknown, operation: string, block: string, peer
   if (code === 'ENOENT' && READING.has(operation)) {
     return new ShoalError('NOT_FOUND', { path: block }, `block ${block} is not on ${peer}`, { cause: error })
   }
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = messageOf(error)
   return new ShoalError(
     'DISK_FAILED',
     { peer, operation, reason },

@@ -1,4 +1,5 @@
 import { basename, dirname, join } from 'node:path'
+import { messageOf } from '../../base/caught-value.ts'
 import { asBlockId, freeBytesOf, ShoalError } from '../../base/index.ts'
 import { diskError } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
@@ -148,7 +149,7 @@ export class StoreDisk {
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? error.code : undefined
       if (code === 'ENOSPC' || code === 'EDQUOT') return true
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       const failure = new ShoalError(
         'DISK_FAILED',
         { peer: this.peer, operation: 'work at all', reason },

@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/caught-value.ts'
 import { Backoff, hasCode, ShoalError, type AbortOptions, type PeerId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
@@ -175,7 +176,7 @@ export class BlockReader {
   }
 
   #onFailed(peer: PeerId, block: BlockStatus, progress: Progress, error: unknown): void {
-    progress.failures.set(peer, error instanceof Error ? error.message : String(error))
+    progress.failures.set(peer, messageOf(error))
     if (hasCode(error, 'TIMEOUT')) this.#ranking.onSlow(peer)
     if (!isBadReplica(error)) return
     progress.bad.add(peer)

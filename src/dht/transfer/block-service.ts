@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
 import type { z } from 'zod'
+import { messageOf } from '../../base/caught-value.ts'
 import {
   bodyOf,
   hasCode,
@@ -219,9 +220,7 @@ export class BlockService implements Disposable {
         stall.throwIfAborted()
         // No other source would help, and repair must learn the cause.
         if (hasCode(error, 'DISK_FULL')) throw error
-        failures.push(
-          `${this.#ports.nameOf(source)}: ${error instanceof Error ? error.message : String(error)}`,
-        )
+        failures.push(`${this.#ports.nameOf(source)}: ${messageOf(error)}`)
       }
     }
     const tried = request.from.map(peer => this.#ports.nameOf(peer))

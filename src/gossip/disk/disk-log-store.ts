@@ -2,6 +2,7 @@ import { mkdir, open, readdir, readFile, stat, unlink, type FileHandle } from 'n
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'
+import { messageOf } from '../../base/caught-value.ts'
 import { hasCode, pack, ShoalError, syncDirectory, unpack, type PeerId } from '../../base/index.ts'
 import type { DiskSpaceOptions } from '../config.ts'
 import { DiskSpace, type OpenFile, type SpaceState } from './disk-space.ts'
@@ -123,7 +124,7 @@ export class DiskLogStore implements LogStore {
   async #loadLife(): Promise<void> {
     const file = path.join(this.#directory, 'life')
     this.#life = await readLife(this.#directory).catch((error: unknown) => {
-      throw corrupt(file, 0, error instanceof Error ? error.message : String(error))
+      throw corrupt(file, 0, messageOf(error))
     })
     if (this.#life?.moving === true) this.#life = await finishSettingAside(this.#directory, this.#life)
   }

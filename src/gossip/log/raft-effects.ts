@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError, type PeerId } from '../../base/index.ts'
 import type { LogStore } from '../disk/log-store.ts'
 import type { PersistEffect, RaftEffect } from '../raft/raft-types.ts'
@@ -108,7 +109,7 @@ export function internal(what: string, error: unknown): ShoalError<'INTERNAL'> {
 
 function diskFailed(peer: PeerId, error: unknown): ShoalError {
   const operation = 'write the replicated log'
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = messageOf(error)
   return new ShoalError(
     'DISK_FAILED',
     { peer, operation, reason },

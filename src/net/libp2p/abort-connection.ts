@@ -1,4 +1,5 @@
 import type { Connection } from '@libp2p/interface'
+import { asError } from '../../base/caught-value.ts'
 
 /**
  * Ends a connection at once. libp2p's own `abort` first writes to the remote, and throws when the socket is closed or
@@ -15,8 +16,4 @@ export function abortConnection(connection: Pick<Connection, 'abort'>, error: Er
 /** Closes a connection gracefully, and aborts it if that fails. */
 export function closeConnection(connection: Connection): void {
   connection.close().catch((error: unknown) => abortConnection(connection, asError(error)))
-}
-
-export function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
 }

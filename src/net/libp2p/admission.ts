@@ -7,6 +7,7 @@ import type {
   SecuredConnection,
 } from '@libp2p/interface'
 import { byteStream } from '@libp2p/utils'
+import { asError } from '../../base/caught-value.ts'
 import { shortPeer, withDeadline, type Logger } from '../../base/index.ts'
 import {
   ADMISSION_TIMEOUT_MS,
@@ -20,7 +21,6 @@ import {
 import { PEER_PROTOCOL } from '../hello.ts'
 import type { KeyRing } from '../security/key-ring.ts'
 import { lenientWrites } from './lenient-writes.ts'
-import { asError } from './abort-connection.ts'
 
 /** How long writing the refusal may take before the connection is torn down. */
 const REFUSAL_TIMEOUT_MS = 500

@@ -8,6 +8,7 @@ import { tcp, type TCPSocketOptions } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError, type Logger } from '../../base/index.ts'
 import { isLoopback } from '../address-text.ts'
 import { GOSSIP_HEARTBEAT } from '../config.ts'
@@ -144,7 +145,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
     return host
   } catch (error) {
     await host?.stop()
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     const address = listen.join(', ')
     if (reason.includes('EADDRINUSE')) {
       throw new ShoalError('PORT_TAKEN', { address }, `${address} is in use by another process`, {

@@ -10,11 +10,12 @@ import type {
   StreamMessageEvent,
 } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { asError } from '../../base/caught-value.ts'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
 import { SecuredStream } from './tls/secured-stream.ts'
 import { openTls, type SecureSocket } from './tls/threaded-tls.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
-import { abortConnection, asError } from './abort-connection.ts'
+import { abortConnection } from './abort-connection.ts'
 import { adaptiveTimeout, withDeadline, type AdaptiveTimeout } from '../../base/index.ts'
 import { HANDSHAKES } from '../config.ts'
 import { HandshakeQueue } from './tls/handshake-queue.ts'

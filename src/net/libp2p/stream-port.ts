@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import { asError } from '../../base/caught-value.ts'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
 
 /** How long a closing port may take to flush before it is aborted. */
@@ -43,6 +44,6 @@ export function streamPort(stream: Stream): DuplexPort {
 
 function shut(stream: Stream): void {
   stream.close({ signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) }).catch((error: unknown) => {
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
+    stream.abort(asError(error))
   })
 }

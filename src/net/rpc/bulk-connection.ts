@@ -1,3 +1,4 @@
+import { asError } from '../../base/caught-value.ts'
 import { ShoalError, slowdown } from '../../base/index.ts'
 import type { ChannelLimits } from '../config.ts'
 import { decodeCredit, encodeFrame, FRAME, FrameParser, type FrameKind } from './frame-codec.ts'
@@ -77,7 +78,7 @@ export class BulkConnection {
       try {
         parser.push(bytes)
       } catch (error) {
-        this.#abort(error instanceof Error ? error : new Error(String(error)), true)
+        this.#abort(asError(error), true)
       }
     })
     port.onClose(error => this.#shut(error ?? new Error('the bulk connection closed')))

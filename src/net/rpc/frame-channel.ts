@@ -1,3 +1,4 @@
+import { asError } from '../../base/caught-value.ts'
 import { ShoalError, AdaptiveTimeout, adaptiveTimeout, type BodyClass, type Link } from '../../base/index.ts'
 import { BodyStreams, type BodyBudgets } from './bodies/body-streams.ts'
 import { BulkLane } from './bulk-lane.ts'
@@ -358,7 +359,7 @@ export class FrameChannel {
     if (this.#closed !== undefined) return
     this.#writer.write(encodeFrame(FRAME.refuse, 0, encodeError(error)))
     this.#opened.reject(error)
-    this.#lose(error instanceof Error ? error : new Error(String(error)))
+    this.#lose(asError(error))
     this.#port.close()
   }
 

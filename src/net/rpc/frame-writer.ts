@@ -1,3 +1,4 @@
+import { asError } from '../../base/caught-value.ts'
 import { encodeFrame, encodeHeader, FRAME } from './frame-codec.ts'
 import { LinkMeter } from './link-meter.ts'
 import { tooLarge } from './rpc-errors.ts'
@@ -224,7 +225,7 @@ export class FrameWriter {
       if (!this.#port.send(bytes)) this.#blocked = true
     } catch (error) {
       // A failed write after `close` is irrelevant.
-      if (!this.#closed) this.#options.onFailure(error instanceof Error ? error : new Error(String(error)))
+      if (!this.#closed) this.#options.onFailure(asError(error))
     }
   }
 

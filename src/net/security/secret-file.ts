@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { chmod, chown, link, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError, syncDirectory } from '../../base/index.ts'
 
 /** Bytes of a key or seed; the file holds them in hexadecimal. */
@@ -99,7 +100,7 @@ export function isErrno(error: unknown, code: string): boolean {
 }
 
 export function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  return messageOf(error)
 }
 
 function invalid(directory: string, reason: string, cause: unknown): ShoalError {

@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/caught-value.ts'
 import {
   exponentialBackoff,
   hasCode,
@@ -230,7 +231,7 @@ export class Attachment implements Disposable {
     } finally {
       over.abort()
     }
-    const reason = last instanceof Error ? last.message : String(last)
+    const reason = messageOf(last)
     throw new ShoalError(
       'UNREACHABLE',
       { peer: this.#peer, reason },

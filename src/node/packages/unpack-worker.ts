@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
+import { messageOf } from '../../base/caught-value.ts'
 import { isOutOfSpace } from '../disk/spill-failure.ts'
 import { BadArchive, extract, layOut, type Extraction, type Layout } from './unpack.ts'
 
@@ -21,7 +22,7 @@ async function perform(request: UnpackRequest): Promise<UnpackFailure> {
     return undefined
   } catch (error) {
     const isDiskError = error instanceof Error && !(error instanceof BadArchive) && 'syscall' in error
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     return { reason, isDiskError, isDiskFull: isOutOfSpace(error) }
   }
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/caught-value.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 /** Begins a message that is raised by casting it to BOOLEAN or DOUBLE. */
@@ -33,7 +34,7 @@ export class DuckError extends Error {
   readonly reason: string
 
   constructor(cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause })
+    super(messageOf(cause), { cause })
     const [head = '', kind = ''] = /^(?:[^:\n]*: )*?([A-Z][A-Za-z ]*) Error: /.exec(this.message) ?? []
     this.kind = kind
     this.reason = this.message

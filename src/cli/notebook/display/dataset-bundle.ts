@@ -1,3 +1,4 @@
+import { messageOf } from '../../../base/caught-value.ts'
 import { insideOf, sketch, type RDD } from '../../../rdd/client.ts'
 import { counted } from '../../../base/units.ts'
 import { isNumeric } from '../../../rows/types/data-type.ts'
@@ -52,7 +53,7 @@ export async function tableBundle(
     // The plan for all rows may be refused although the one with a LIMIT has run.
     (error: unknown) => {
       signal.throwIfAborted()
-      return remark(`The DAG is not drawn: ${error instanceof Error ? error.message : String(error)}`)
+      return remark(`The DAG is not drawn: ${messageOf(error)}`)
     },
   )
   // There is no image/svg+xml, since a viewer that prefers it would hide the rows.

@@ -1,5 +1,6 @@
 import { Duplex } from 'node:stream'
 import type { MessagePort } from 'node:worker_threads'
+import { asError } from '../../../base/caught-value.ts'
 
 /** Unacknowledged bytes at which the writer waits. */
 const WINDOW_BYTES = 3 * 2 ** 20
@@ -53,7 +54,7 @@ export class PortStream extends Duplex {
     try {
       if (this.transfer(Buffer.concat(writes.map(({ chunk }) => chunk)), done)) done()
     } catch (error) {
-      done(error instanceof Error ? error : new Error(String(error)))
+      done(asError(error))
     }
   }
 

@@ -1,4 +1,5 @@
 import { mkdtemp, rm } from 'node:fs/promises'
+import { asError } from '../../../base/caught-value.ts'
 import { ShoalError } from '../../../base/index.ts'
 import { draftsPrefixIn, type DraftPlace } from '../../../dht/index.ts'
 import { attemptKey } from '../../../rdd/index.ts'
@@ -123,7 +124,7 @@ function openUpload(put: (source: AsyncIterable<PartChunk>) => Promise<void>): U
   const done = put(source())
   // Propagate the failure, so that no push waits for a consumer that has stopped.
   done.catch((error: unknown) => {
-    failure ??= error instanceof Error ? error : new Error(String(error))
+    failure ??= asError(error)
     taken.reject(failure)
   })
   taken.promise.catch(() => {})

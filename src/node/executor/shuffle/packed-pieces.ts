@@ -7,6 +7,7 @@ import {
   zstdDecompress,
   zstdDecompressSync,
 } from 'node:zlib'
+import { messageOf } from '../../../base/caught-value.ts'
 import { markSingleWrite } from '../../../base/index.ts'
 import { badReply, viewOf } from './bucket-stream.ts'
 import { SHUFFLE } from './config.ts'
@@ -135,9 +136,7 @@ async function decompress(stored: Uint8Array, sizeBytes: number): Promise<Uint8A
     free(stored)
     return piece
   } catch (error) {
-    throw badReply(
-      `a piece cannot be decompressed: ${error instanceof Error ? error.message : String(error)}`,
-    )
+    throw badReply(`a piece cannot be decompressed: ${messageOf(error)}`)
   }
 }
 

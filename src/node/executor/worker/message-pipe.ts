@@ -1,5 +1,6 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { asError } from '../../../base/caught-value.ts'
 import { pack, ShoalError, unpack, writeAndFree } from '../../../base/index.ts'
 import type { FirstMessage, FromWorker, ToWorker } from './worker-protocol.ts'
 
@@ -92,7 +93,7 @@ export class MessagePipe<Sent extends Message, Received extends Message> {
       for (let at = 0; at < chunk.length || this.#needed === 0;) at += this.#take(chunk, at, isReused)
     } catch (error) {
       this.#pipe.off('data', this.#onData)
-      this.#onBroken(error instanceof Error ? error : new Error(String(error)), this.#handling)
+      this.#onBroken(asError(error), this.#handling)
     }
   }
 

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { asError } from '../../../base/caught-value.ts'
 import {
   fromWire,
   hasCode,
@@ -241,7 +242,7 @@ export class JobClient implements JobRunner {
       const mayLackFiles = hasCode(error, 'TASK_FAILED') || hasCode(error, 'PACKAGE_MISSING')
       if (mayLackFiles && (plan.packages ?? []).length > 0)
         error.message = withPlugAndPlayAdvice(error.message)
-      failure = error instanceof Error ? error : new Error(String(error))
+      failure = asError(error)
       throw error
     } finally {
       job.ended.abort(new ShoalError('CANCELLED', { what: `job ${job.jobId}, which is over` }))

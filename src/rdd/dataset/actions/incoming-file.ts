@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { PassThrough } from 'node:stream'
 import { crc32 } from 'node:zlib'
+import { asError } from '../../../base/caught-value.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { FilePiece } from '../../plan/task.ts'
 
@@ -41,7 +42,7 @@ export class IncomingFile {
       if (!this.#hasEnded && this.#sizeBytes > 0) throw changedRows()
       this.#queue.end()
     } catch (error) {
-      this.#queue.destroy(error instanceof Error ? error : new Error(String(error)))
+      this.#queue.destroy(asError(error))
     }
   }
 

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { LRUCache } from 'lru-cache'
+import { messageOf } from '../../../base/caught-value.ts'
 import { raceAbort, type AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { unwatched } from '../../../closure/index.ts'
@@ -136,7 +137,7 @@ export class S3Client {
       )
       return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       if (!reason.includes('from any providers'))
         throw remoteFailure(path, `the AWS credentials cannot be loaded: ${reason}`)
       this.#anonymousUntilMs = performance.now() + REMOTE.anonymousMs

@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { messageOf } from '../../../base/caught-value.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
@@ -78,7 +79,7 @@ async function* once(path: string, chunks: AsyncIterable<Uint8Array>): AsyncGene
   try {
     yield* chunks
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     throw error instanceof TransientError
       ? remoteFailure(path, `${reason}, and the server cannot resume`)
       : error

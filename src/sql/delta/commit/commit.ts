@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
+import { messageOf } from '../../../base/caught-value.ts'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
@@ -168,7 +169,7 @@ function versionOf(path: string, outcome: CommitOutcome): number | undefined {
       throw outcome.error
     case 'unknown': {
       const { error: cause } = outcome
-      const reason = cause instanceof Error ? cause.message : String(cause)
+      const reason = messageOf(cause)
       throw new ShoalError(
         'UNKNOWN_OUTCOME',
         { what: `the write to ${path}` },

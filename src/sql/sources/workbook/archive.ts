@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { parser } from 'sax'
 import { fromBufferPromise, type Entry, type ZipFile } from 'yauzl'
+import { messageOf } from '../../../base/caught-value.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -142,5 +143,5 @@ export function withoutPrefix(name: string): string {
 }
 
 function firstLine(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).split('\n', 1)[0]!
+  return messageOf(error).split('\n', 1)[0]!
 }

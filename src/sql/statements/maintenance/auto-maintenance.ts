@@ -1,3 +1,4 @@
+import { messageOf } from '../../../base/caught-value.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import { beginStep } from '../../../rdd/plan/write-origin.ts'
@@ -50,7 +51,7 @@ export async function maintainTable(session: Session, write: FinishedWrite): Pro
 function reasonOf(error: unknown): string {
   // Its own message advises repeating the write.
   if (hasCode(error, 'WRITE_CONFLICT')) return 'another write has changed the table'
-  return (error instanceof Error ? error.message : String(error)).split('\n')[0]!
+  return messageOf(error).split('\n')[0]!
 }
 
 /** It neither reruns after a conflict nor reserves the table for that: other writes come first. */

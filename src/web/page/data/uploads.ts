@@ -1,3 +1,4 @@
+import { messageOf } from '../../../base/caught-value.ts'
 import type { ChangeTarget } from '../../api/api-types.ts'
 import { linkTo } from './address.ts'
 import { ApiError, getJson, send } from './api-client.ts'
@@ -72,7 +73,7 @@ export class Uploads {
       if (upload.state === 'stored') this.stored++
     } catch (error) {
       upload.state = 'failed'
-      upload.reason = error instanceof Error ? error.message : String(error)
+      upload.reason = messageOf(error)
     }
     this.#isBusy = false
     this.#next()

@@ -1,4 +1,5 @@
 import { render } from 'preact'
+import { messageOf } from '../../../base/caught-value.ts'
 import { el, type Child } from './el.ts'
 
 export interface DialogOptions {
@@ -45,7 +46,7 @@ export async function openDialog(options: DialogOptions): Promise<boolean> {
       state.isDone = true
       dialog.close()
     } catch (error) {
-      state.failure = error instanceof Error ? error.message : String(error)
+      state.failure = messageOf(error)
       // The user may have closed it meanwhile, but must still see the failure.
       if (!dialog.open) dialog.showModal()
     }
