@@ -10,7 +10,7 @@ import { acceptMainRealm } from './base/process/realm.ts'
 acceptMainRealm()
 
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'
-export type { TemporalOf, TemporalTime, TemporalValue } from './base/temporal.ts'
+export type { TemporalOf, TemporalTime, TemporalValue } from './base/values/temporal.ts'
 export { connect, createPeer, currentRun, Mesh, viewJob } from './node/index.ts'
 export type {
   CachedDataset,

@@ -1,6 +1,6 @@
 import { messageOf } from './caught-value.ts'
 import { truncate } from './printable.ts'
-import { decodeThrown } from './thrown-value.ts'
+import { decodeThrown } from './values/thrown-value.ts'
 
 /**
  * The details of each error code. Every error that crosses a process or API boundary has both. Branch on `code`, never

@@ -5,7 +5,7 @@
  */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'
-import { inspectTemporalValues } from '../base/temporal.ts'
+import { inspectTemporalValues } from '../base/values/temporal.ts'
 import { adminCommands } from './commands/admin.ts'
 import { chaosCommand } from './commands/chaos.ts'
 import { fsCommand } from './commands/fs.ts'

@@ -1,6 +1,6 @@
 import { messageOf } from '../base/caught-value.ts'
 import { ShoalError } from '../base/index.ts'
-import { portablePath } from '../base/machine-paths.ts'
+import { portablePath } from '../base/paths/machine-paths.ts'
 import { ClosureReader, ClosureWriter } from './byte-stream.ts'
 import type {
   Capture,

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { dateWithRemainder, remainderOf } from '../base/date-remainder.ts'
-import { isTemporal, TEMPORAL_TYPES, temporalType, type TemporalType } from '../base/temporal.ts'
+import { dateWithRemainder, remainderOf } from '../base/values/date-remainder.ts'
+import { isTemporal, TEMPORAL_TYPES, temporalType, type TemporalType } from '../base/values/temporal.ts'
 import type { Primitive } from './closure-graph.ts'
 import { isObject } from './value-shape.ts'
 

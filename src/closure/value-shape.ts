@@ -1,6 +1,6 @@
 import { isDeepStrictEqual, types } from 'node:util'
 import { truncateToFit } from '../base/printable.ts'
-import { isTemporal } from '../base/temporal.ts'
+import { isTemporal } from '../base/values/temporal.ts'
 import { withoutCounters } from './coverage-counters.ts'
 
 /** Inspects values without running user code, through descriptors and brand checks instead of property reads. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { SAVED_NAME_BYTES_MAX } from '../base/output-layout.ts'
-import { outputMerge } from '../base/output-merge-schema.ts'
+import { SAVED_NAME_BYTES_MAX } from '../base/paths/output-layout.ts'
+import { outputMerge } from '../base/paths/output-merge-schema.ts'
 import {
   BATCH_FILES_MAX,
   HELD_FILES_PER_ENTRY,

@@ -9,7 +9,7 @@ export {
   type QueryReport,
   type QueryStep,
   type QueryTrace,
-} from './plan/query-trace.ts'
+} from './plan/traces/query-trace.ts'
 export { jobSubject, type JobSubject } from './plan/schema/job-subject.ts'
 export { detachedTerms } from './plan/schema/detached-schema.ts'
 export { groupJobs, isQueryId, planOf, statusOf, tasksDone, type JobEntry } from './events/job-entries.ts'

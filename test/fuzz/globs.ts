@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
 import { below, pick, type Random } from '../../src/base/random.ts'
-import { nameMatcher, expandBraces } from '../../src/base/glob.ts'
+import { nameMatcher, expandBraces } from '../../src/base/paths/glob.ts'
 import { textOf } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
 import { below, pick } from '../../src/base/random.ts'
-import { pack, unpack } from '../../src/base/wire.ts'
+import { pack, unpack } from '../../src/base/transport/wire.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan } from '../../src/rdd/messages/plan-codec.ts'

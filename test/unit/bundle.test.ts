@@ -38,7 +38,7 @@ test('a package is bundled only with the text of its licence', async () => {
 test('the bundle decodes every string of a message without an addon', async () => {
   await using folder = await tempFolder('wire')
   const file = join(folder.path, 'wire.mjs')
-  const input = join(CHECKOUT, 'src/base/wire.ts')
+  const input = join(CHECKOUT, 'src/base/transport/wire.ts')
   await build({ input, platform: 'node', plugins: [msgpackrWithoutAddon()], output: { file } })
   const { pack, unpack } = await import(pathToFileURL(file).href)
 

@@ -24,7 +24,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
       node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local readers run-config shoal-context shorten-error submit files/*',
     },
     {
-      sql: 'client duckdb/sql-text index parser/token-cursor parser/tokens serving streams/checkpoint-record worker',
+      sql: 'client duckdb/sql-text index parser/text/token-cursor parser/text/tokens serving streams/checkpoint-record worker',
     },
     {
       dht: 'client index worker',
@@ -36,11 +36,14 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { rows: '*' },
     { base: '*' },
   ],
-  'src/base': [{ charts: '*', content: '*', process: '*', time: '*' }],
+  'src/base': [
+    { charts: '*', content: '*', process: '*', transport: '*' },
+    { paths: '*', time: '*', values: '*' },
+  ],
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
-    { submit: 'back-up-schedules submit-job' },
+    { submit: 'back-up-schedules schedules stream-files streams submit-job' },
     { repl: 'assist/completion assist/help evaluator operator-commands repl snippet-parser snippet-runtime' },
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
@@ -52,6 +55,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/cli/commands': [{ fs: '*' }],
   'src/cli/files': [{ sync: 'sync' }],
+  'src/cli/mesh': [{ jobs: '*', up: '*' }],
   'src/cli/repl': [{ assist: 'completion help', input: '*' }],
   'src/cli/notebook': [
     { help: 'code-assist' },
@@ -111,12 +115,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
-        'accept-invitation attach client-access connect file-search find-mesh invite kept-connection leader-retry mesh mesh-control option-names rotate-key',
+        'accept-invitation attach client-access connect files/file-search find-mesh invite kept-connection leader-retry mesh mesh-control option-names rotate-key',
     },
     { status: 'connectivity health-notes health-warnings members-view pair-lines peer-reporter peer-status' },
     {
       executor:
-        'cache/replica-targets executor executor-options query-host worker/peer-files results/store-part',
+        'cache/replica-targets executor executor-options query-host results/store-part worker/storage/peer-files',
       jobs: 'flush-history version-gate detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/* small-queries/*',
     },
     {
@@ -127,6 +131,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { access: '*', files: '*', messages: '*' },
     { disk: '*' },
   ],
+  'src/node/client': [{ files: '*' }],
+  'src/node/files': [{ local: '*' }],
   'src/node/peer': [{ joining: '*' }],
   'src/node/executor': [
     { results: '*' },
@@ -134,10 +140,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { cache: '*', shuffle: '*' },
     {
       worker:
-        'cache-files file-part memory-grants message-pipe partition-cache peer-files resident-bytes task-console watchdog-protocol worker-cells worker-protocol',
+        'file-part memory-grants message-pipe resident-bytes storage/cache-files storage/partition-cache storage/peer-files task-console watchdog-protocol worker-cells worker-protocol',
     },
   ],
-  'src/node/executor/worker': [{ profiling: '*' }],
+  'src/node/executor/worker': [{ profiling: '*', storage: '*' }],
   'src/node/jobs': [
     { leader: 'deferred-replies job-leader job-service' },
     { detached: '*' },
@@ -159,7 +165,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner local-store' },
     {
       dataset:
-        'actions/element-actions actions/file-bytes appending cache-all context dataset environment inferred-columns job-groups job-subjects lazy muted-warnings option-names pinned-copy rdd row-types run save-check saved-columns saving stored-parts table-sink watched-write without-jobs',
+        'actions/element-actions actions/file-bytes caching/cache-all caching/pinned-copy columns/inferred-columns columns/row-types columns/saved-columns context dataset environment job-groups job-subjects lazy muted-warnings option-names rdd run saving/appending saving/save-check saving/saving saving/table-sink saving/watched-write stored-parts without-jobs',
     },
     { optimizer: '*' },
     {
@@ -180,7 +186,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { plan: '*' },
     { shared: '*' },
   ],
-  'src/rdd/dataset': [{ actions: '*' }, { calls: '*' }],
+  'src/rdd/dataset': [{ actions: '*' }, { columns: '*' }, { caching: '*' }, { saving: '*' }, { calls: '*' }],
   'src/rdd/engine': [
     { sources: '*' },
     { text: 'line-chunks text-branch' },
@@ -201,7 +207,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-notation csv-options csv-reader csv-records csv-shape csv-structure csv-text csv-total',
       parquet:
-        'deleted-rows file-types footer/* legacy-calendar pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names table-rows typed-folder writer/* vector-encoding',
+        'delta/deleted-rows delta/table-rows delta/vector-encoding file-types footer/* legacy-calendar pages/* parquet-bytes parquet-input parquet-options parquet-reader parquet-types parquet-values rewrite/* stored-names typed-folder writer/*',
     },
     { schema: '*' },
   ],
@@ -211,6 +217,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'batch-file decompressed-layout decompressed-pages first-pages packed-groups physical-chunks split-file',
     },
     {
+      delta: '*',
       pages: 'chunk-bytes leaf leaf-batches page-reader',
       writer: 'column-writers hybrid-runs index leaf-column row-errors row-group',
     },
@@ -218,11 +225,13 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/rdd/lineage': [{ operators: '*' }],
   'src/rdd/plan': [
+    { tables: '*' },
+    { ports: '*' },
+    { inputs: '*' },
+    { graph: '*', traces: '*' },
     {
-      inputs: '*',
       schema:
         'detached-schema fields fragment-schema job-subject plan-schema stage-samples step-profile task-schema',
-      tables: '*',
     },
   ],
   'src/rdd/scheduler': [{ state: '*' }],
@@ -230,7 +239,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { blocks: 'block block-source iterables line-location line-text row-iterator slice-cutter text-lines' },
   ],
   'src/rows': [{ codec: '*', types: '*', values: '*' }],
-  'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
+  'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged', text: '*' }],
   'src/sql': [
     {
       api: 'data-frame execute frame-actions frame-reader local-datasets query-engine script-progress served/resolved-tables served/served-query served/warm-up sql-context table table-registry text-table udf',
@@ -253,8 +262,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { conversions: '*' },
     { duckdb: '*' },
   ],
-  'src/sql/api': [{ served: 'resolved-tables served-query warm-up' }],
+  'src/sql/api': [{ served: 'resolved-tables served-query warm-up' }, { saving: '*' }, { datasets: '*' }],
   'src/sql/connectors': [{ mirror: 'mirror mirror-position' }, { connection: 'address connection failures' }],
+  'src/sql/execution': [{ output: '*' }],
+  'src/sql/meanings': [{ times: '*' }],
   'src/sql/streams': [
     {
       changes: 'options table-changes',
@@ -279,6 +290,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/duckdb': [
     {
       parquet: 'copy-cache decompressed-copy file-statistics parquet-chunks parquet-copy unsupported-chunks',
+      values: '*',
       version: 'faults macros settings supported',
     },
   ],
@@ -309,7 +321,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
   ],
   'src/sql/parser': [
-    { faults: 'avoid-faults rewrite-faults', names: 'column-names item-printer written-text', shapes: '*' },
+    { faults: 'avoid-faults rewrite-faults' },
+    { rewrites: '*' },
+    { traits: '*' },
+    { binding: '*' },
+    { names: 'column-names item-printer written-text', shapes: '*' },
+    { text: '*' },
   ],
   'src/sql/planner': [
     { subqueries: 'branches inner-queries outer-query set-operation' },

@@ -3,7 +3,7 @@
  * have one worker each, but their clients plan for sixteen. So the queries run with all their tasks, and the counts are
  * those of real steps.
  */
-import type { QueryStep } from '../../../src/rdd/plan/query-trace.ts'
+import type { QueryStep } from '../../../src/rdd/plan/traces/query-trace.ts'
 import type { Figures } from '../figures.ts'
 import { Lab } from '../network/lab.ts'
 import type { BaselineOptions } from '../releases/previous-release.ts'

@@ -3,7 +3,7 @@ import type { DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
 import { parseSqlType, sqlName } from '../../../src/rows/types/duckdb-types.ts'
 import { literal } from '../../../src/sql/duckdb/sql-text.ts'
 import { DIALECT_SETTINGS } from '../../../src/sql/duckdb/version/settings.ts'
-import { edited } from '../../../src/sql/parser/source-text.ts'
+import { edited } from '../../../src/sql/parser/text/source-text.ts'
 
 /** What a query gives, with each value as DuckDB writes it. */
 export interface Answer {
@@ -56,8 +56,8 @@ export class Judge implements Disposable {
   /** Shoal spells types, and the names of columns without an alias, in its own way. Its recorded results test that. */
   async columns(sql: string): Promise<Answer['columns']> {
     const { Database } = await import('../../../src/sql/duckdb/database.ts')
-    const { withAliasesInText } = await import('../../../src/sql/parser/aliases-in-text.ts')
-    const { Binder } = await import('../../../src/sql/parser/binder.ts')
+    const { withAliasesInText } = await import('../../../src/sql/parser/rewrites/aliases-in-text.ts')
+    const { Binder } = await import('../../../src/sql/parser/binding/binder.ts')
     await using parser = await Database.open({})
     const named = await withAliasesInText(edited(sql, []), new Binder(parser))
     const described = await this.rows(`describe from (${named.sql})`)

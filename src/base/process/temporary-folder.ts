@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf } from '../caught-value.ts'
 import { ShoalError } from '../errors.ts'
-import { isWindows } from '../machine-paths.ts'
+import { isWindows } from '../paths/machine-paths.ts'
 
 /** Creates a folder with a unique name in the system's temporary directory. @throws LOCAL_FILE */
 export function makeTemporaryFolder(prefix: string): string {

@@ -32,7 +32,7 @@ export function jobCommand(): Command {
     .option('--events', 'print the raw job events as JSON lines')
     .examples('shoal job 1f0c9a2b3d4e/7 --timeline', 'shoal job --follow')
     .action(async (job, options, settings, self) => {
-      const { showJob } = await import('../mesh/show-job.ts')
+      const { showJob } = await import('../mesh/jobs/show-job.ts')
       await showJob(job, hasWaitFlag(self) ? { ...options, follow: true } : options, settings)
     })
     .option('--wait', 'the same as --follow')
@@ -47,7 +47,7 @@ export function jobsCommand(): Command {
     'List running and recent jobs, queries and runs. The newest is last. A run is one execution of a submitted program.',
   )
     .examples('shoal jobs', 'shoal jobs --json')
-    .runs(async () => (await import('../mesh/mesh-jobs.ts')).showJobs)
+    .runs(async () => (await import('../mesh/jobs/mesh-jobs.ts')).showJobs)
 }
 
 export function cancelCommand(): Command {
@@ -58,5 +58,5 @@ export function cancelCommand(): Command {
     .argument('<job>', 'job, query or run id from `shoal jobs`')
     .option('--reason <text>', 'reason reported to clients that wait for the job')
     .examples('shoal cancel 1f0c9a2b3d4e/7')
-    .runs(async () => (await import('../mesh/mesh-jobs.ts')).cancelRunning)
+    .runs(async () => (await import('../mesh/jobs/mesh-jobs.ts')).cancelRunning)
 }

@@ -79,5 +79,5 @@ function upCommand(): Command {
       'shoal up --peers 2 --memory 512mb',
       'shoal up --listen 0.0.0.0',
     )
-    .runs(async () => (await import('../mesh/mesh-up.ts')).up)
+    .runs(async () => (await import('../mesh/up/mesh-up.ts')).up)
 }

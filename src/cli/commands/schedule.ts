@@ -11,13 +11,13 @@ const CHANGES = {
 export function scheduleCommand(): Command {
   const list = command('list', 'List the schedules, with their next and last runs.')
     .examples('shoal schedule list --json')
-    .runs(async () => (await import('../mesh/schedules.ts')).showSchedules)
+    .runs(async () => (await import('../submit/schedules.ts')).showSchedules)
   return command(
     'schedule',
     'List, pause, trigger, remove or back up schedules. `shoal submit --schedule` adds one.',
   )
     .examples('shoal schedule', 'shoal schedule trigger nightly --wait')
-    .runs(async () => (await import('../mesh/schedules.ts')).showSchedules)
+    .runs(async () => (await import('../submit/schedules.ts')).showSchedules)
     .addCommand(list)
     .addCommand(triggerCommand())
     .addCommand(changeCommand('pause'))
@@ -32,7 +32,7 @@ function changeCommand(change: keyof typeof CHANGES): Command {
     .argument('<name>', 'name of the schedule')
     .examples(`shoal schedule ${change} nightly`)
     .action(async (name, settings) => {
-      const { changeSchedule } = await import('../mesh/schedules.ts')
+      const { changeSchedule } = await import('../submit/schedules.ts')
       await changeSchedule(name, change, settings)
     })
 }
@@ -48,7 +48,7 @@ function triggerCommand(): Command {
     .option('--from <time>', 'run the due times from this date or time in order, until one fails')
     .option('--to <time>', 'the last date or time for --from')
     .examples('shoal schedule trigger nightly --wait')
-    .runs(async () => (await import('../mesh/schedules.ts')).triggerSchedule)
+    .runs(async () => (await import('../submit/schedules.ts')).triggerSchedule)
 }
 
 function exportCommand(): Command {

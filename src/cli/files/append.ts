@@ -1,5 +1,5 @@
 import { RepeatableContent } from '../../dht/client.ts'
-import { readLocal } from '../../node/files/local-file.ts'
+import { readLocal } from '../../node/files/local/local-file.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'

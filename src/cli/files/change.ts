@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { pushAll } from '../../base/arrays.ts'
 import { fallingBackTo, ignoring, ShoalError, type ErrorCode } from '../../base/errors.ts'
-import { isPattern } from '../../base/glob.ts'
+import { isPattern } from '../../base/paths/glob.ts'
 import {
   FileClient,
   namespaceMkdir,

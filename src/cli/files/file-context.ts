@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { pushAll } from '../../base/arrays.ts'
 import { fallingBackTo, ShoalError } from '../../base/errors.ts'
-import { isPattern, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, unescapeGlob } from '../../base/paths/glob.ts'
 import { FileClient, namespaceStat } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'

@@ -1,6 +1,6 @@
 import { invalidOption } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { nameMatcher } from '../../base/glob.ts'
+import { nameMatcher } from '../../base/paths/glob.ts'
 
 export type Test = (entry: FileEntry) => boolean
 

@@ -11,8 +11,8 @@ import {
   type Downloaded,
   type DownloadItem,
 } from '../../node/files/download.ts'
-import { isFolderTarget, targetIn, written } from '../../node/files/local-file.ts'
-import { withoutCollisions } from '../../node/files/local-names.ts'
+import { isFolderTarget, targetIn, written } from '../../node/files/local/local-file.ts'
+import { withoutCollisions } from '../../node/files/local/local-names.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'

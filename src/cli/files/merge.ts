@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
 import type { FileEntry } from '../../dht/index.ts'
-import { writeLocal } from '../../node/files/local-file.ts'
+import { writeLocal } from '../../node/files/local/local-file.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'

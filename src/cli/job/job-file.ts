@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/errors.ts'
 import { moduleBeside } from '../../base/process/module-url.ts'
-import { localFailure } from '../../node/files/local-file.ts'
+import { localFailure } from '../../node/files/local/local-file.ts'
 import { findPackage, markEntry } from '../../rdd/client.ts'
 import { hookUserModules } from './user-modules.ts'
 

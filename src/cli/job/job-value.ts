@@ -1,4 +1,4 @@
-import { isTemporal } from '../../base/temporal.ts'
+import { isTemporal } from '../../base/values/temporal.ts'
 import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
 import { printData, printJson, printLines, shown } from '../terminal/terminal.ts'

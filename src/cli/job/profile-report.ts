@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import { z } from 'zod'
 import { selfTimes, summedTimes, userTimes, type FunctionTime } from '../../base/process/cpu-profile.ts'
-import { localFailure } from '../../node/files/local-file.ts'
+import { localFailure } from '../../node/files/local/local-file.ts'
 import type { MeshOptions } from '../../node/index.ts'
 import { table } from '../terminal/table.ts'
 

@@ -25,7 +25,7 @@ import { interruptible } from '../terminal/interrupt.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { memberTable } from './mesh-status.ts'
-import { changeFolder } from './up-report.ts'
+import { changeFolder } from './up/up-report.ts'
 
 export interface JoinOptions extends JoinedPeerOptions {
   client?: boolean

@@ -1,6 +1,6 @@
 import { isRunId, type MeshOperations } from '../../node/control.ts'
-import { jobsText } from '../mesh/mesh-jobs.ts'
-import { jobText, latestJob } from '../mesh/show-job.ts'
+import { jobsText } from '../mesh/jobs/mesh-jobs.ts'
+import { jobText, latestJob } from '../mesh/jobs/show-job.ts'
 import { fsckText } from '../files/fsck.ts'
 import { describePeers } from '../mesh/mesh-report.ts'
 import { describeReport } from '../mesh/mesh-status.ts'

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { badContent } from '../../base/content/bad-content.ts'
 import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { textBytes } from '../../base/content/text-bytes.ts'
-import { localFailure } from '../../node/files/local-file.ts'
+import { localFailure } from '../../node/files/local/local-file.ts'
 
 /** Longer input is probably data that was piped in by mistake. */
 const QUERY_BYTES_MAX = 4 * 2 ** 20

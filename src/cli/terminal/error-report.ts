@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import { hasCode, ShoalError, toWire } from '../../base/errors.ts'
-import { slashed } from '../../base/machine-paths.ts'
+import { slashed } from '../../base/paths/machine-paths.ts'
 import { printable } from '../../base/printable.ts'
 import { EXIT_INTERRUPTED, Interrupted } from './interrupt.ts'
 import { errorColors, note } from './terminal.ts'

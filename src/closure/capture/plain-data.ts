@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { remainderOf } from '../../base/date-remainder.ts'
-import { isTemporal } from '../../base/temporal.ts'
+import { remainderOf } from '../../base/values/date-remainder.ts'
+import { isTemporal } from '../../base/values/temporal.ts'
 import {
   isNativeText,
   isObject,

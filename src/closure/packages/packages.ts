@@ -1,7 +1,7 @@
 import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/index.ts'
-import { portableBelow, portablePath } from '../../base/machine-paths.ts'
+import { portableBelow, portablePath } from '../../base/paths/machine-paths.ts'
 import { withPlugAndPlayAdvice } from '../../base/process/plug-and-play.ts'
 import { LIBRARY_ROOT } from '../own-library.ts'
 import { innerClassAt, innerClassName } from './inner-classes.ts'

@@ -2,7 +2,7 @@ import { isBuiltin } from 'node:module'
 import { isAbsolute, join, normalize } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { existsSync } from 'node:fs'
-import { withoutSlashBeforeDrive } from '../../base/machine-paths.ts'
+import { withoutSlashBeforeDrive } from '../../base/paths/machine-paths.ts'
 import { realPath } from '../packages/package-files.ts'
 import { withSourceMap } from '../source-maps.ts'
 

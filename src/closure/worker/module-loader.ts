@@ -1,7 +1,7 @@
 import { createRequire, registerHooks, type LoadHookSync, type ResolveHookSync } from 'node:module'
 import { basename, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { pathAtOrigin, portablePath } from '../../base/machine-paths.ts'
+import { pathAtOrigin, portablePath } from '../../base/paths/machine-paths.ts'
 import { MESH_OPENERS } from '../forbidden-effects.ts'
 import { topLevels } from '../imported-values.ts'
 import { libraryUrl } from '../own-library.ts'

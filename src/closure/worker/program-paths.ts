@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
-import { portablePath } from '../../base/machine-paths.ts'
+import { portablePath } from '../../base/paths/machine-paths.ts'
 import { PATH_READERS, PATH_WRITERS, redirectPaths } from '../../base/process/redirect-paths.ts'
 import { jobRefusal } from '../job-refusal.ts'
 import { threadPackages } from '../packages/packages.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util'
-import { encodeTemporal, isTemporal } from '../../base/temporal.ts'
+import { encodeTemporal, isTemporal } from '../../base/values/temporal.ts'
 import { inspector } from '../function-inspector.ts'
 import { fieldsOf } from '../hidden-state.ts'
 import { isObject } from '../value-shape.ts'

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import vm from 'node:vm'
-import { pathAtOrigin } from '../../base/machine-paths.ts'
+import { pathAtOrigin } from '../../base/paths/machine-paths.ts'
 import { isObject } from '../value-shape.ts'
 import type { ShippedModule } from '../worker-modules.ts'
 

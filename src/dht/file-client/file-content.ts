@@ -1,4 +1,4 @@
-import { WholeBody } from '../../base/body.ts'
+import { WholeBody } from '../../base/transport/body.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 /** A chunk of text or bytes. */

@@ -16,7 +16,7 @@ import {
 } from './tree/nodes.ts'
 import { namesOf } from './tree/quotas.ts'
 import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
-import { isADirectory } from '../../base/path-errors.ts'
+import { isADirectory } from '../../base/paths/path-errors.ts'
 import type { BlockStatus, OpenWriteStatus, ReplicaCounts, SlotBlock } from '../namespace-types.ts'
 import { unpackHex } from './tree/compact-strings.ts'
 import { joinNames, normalisePath, pathNames } from '../paths.ts'

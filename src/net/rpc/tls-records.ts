@@ -1,5 +1,5 @@
 import type { Readable, Writable } from 'node:stream'
-import { writeAndFree } from '../../base/single-write.ts'
+import { writeAndFree } from '../../base/transport/single-write.ts'
 import { warnOfMissingInterface } from '../../base/process/private-interfaces.ts'
 
 /** TLS cuts what is written into records of this size, and a shorter last one. */

@@ -1,4 +1,4 @@
-import type { PeerDisk } from './worker/peer-files.ts'
+import type { PeerDisk } from './worker/storage/peer-files.ts'
 
 /** What a peer shares with its query processes, which run small queries as its workers run tasks. */
 export interface QueryHost {

@@ -14,10 +14,10 @@ import {
   refuseExisting,
   writeLocal,
   written,
-} from './local-file.ts'
+} from './local/local-file.ts'
 import { listingAhead } from './listing-ahead.ts'
-import { withoutCollisions } from './local-names.ts'
-import { writeSmall } from './small-local-file.ts'
+import { withoutCollisions } from './local/local-names.ts'
+import { writeSmall } from './local/small-local-file.ts'
 import { walkTree } from './tree.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { isPattern, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, unescapeGlob } from '../../base/paths/glob.ts'
 import { hasCode, ShoalError, withDeadline, type AbortOptions } from '../../base/index.ts'
 import type { FileClient } from '../../dht/client.ts'
 import { isInternalPath } from './internal-paths.ts'

@@ -13,11 +13,11 @@ import {
 import type { FileFormat } from '../../dht/index.ts'
 import { SESSION_FILES } from '../config.ts'
 import type { FileSystem } from './file-system.ts'
-import { readLocal, type LocalSource } from './local-file.ts'
-import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
+import { readLocal, type LocalSource } from './local/local-file.ts'
+import { localFiles, localVersion, type LocalVersion } from './local/local-paths.ts'
 import { RemovalQueue } from './removal-queue.ts'
 import { uploadFile } from './upload.ts'
-import type { SkipOptions } from '../../base/hidden-files.ts'
+import type { SkipOptions } from '../../base/paths/hidden-files.ts'
 
 /** The kernel's clock for the times of files lags by up to one tick. */
 const CLOCK_TICK_MS = 10

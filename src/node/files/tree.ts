@@ -1,6 +1,6 @@
 import { ignoring, ShoalError } from '../../base/index.ts'
 import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
-import { isPattern, nameMatcher, expandBraces, refuseAmbiguous, unescapeGlob } from '../../base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, refuseAmbiguous, unescapeGlob } from '../../base/paths/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 

@@ -8,7 +8,7 @@ import {
   type PutReply,
 } from '../../dht/client.ts'
 import { matchingBytes } from './download.ts'
-import type { LocalSource } from './local-file.ts'
+import type { LocalSource } from './local/local-file.ts'
 
 /** The options of `fs.upload`. */
 export interface UploadOptions extends ClientPutOptions {

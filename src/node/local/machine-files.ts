@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
 import type { AbortOptions } from '../../base/index.ts'
 import { LocalFiles, type FileVersions, type FoundFile, type ListOptions } from '../../rdd/index.ts'
-import { localFailure } from '../files/local-file.ts'
-import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
-import { localVersions } from '../files/local-versions.ts'
-import type { SkipOptions } from '../../base/hidden-files.ts'
+import { localFailure } from '../files/local/local-file.ts'
+import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local/local-paths.ts'
+import { localVersions } from '../files/local/local-versions.ts'
+import type { SkipOptions } from '../../base/paths/hidden-files.ts'
 
 /** Lets `createLocal()` read `file:` paths. Where a mesh would upload such files, this loads them into memory. */
 export class MachineFiles extends LocalFiles {

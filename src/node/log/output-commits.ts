@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { asFileId, fromWire, type AbortOptions, type FileId, type Transport } from '../../base/index.ts'
-import type { OutputMerge } from '../../base/output-layout.ts'
+import type { OutputMerge } from '../../base/paths/output-layout.ts'
 import type { FileEntry } from '../../dht/client.ts'
 import { checkSparesTables, storedFilesBelow, type FolderEntry } from '../../rdd/index.ts'
 import { isInternalPath } from '../files/internal-paths.ts'

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { collect, raceAbort, ShoalError, sleep, withProgress, withStallTimeout } from '../../base/index.ts'
-import { portablePath } from '../../base/machine-paths.ts'
+import { portablePath } from '../../base/paths/machine-paths.ts'
 import { humanBytes } from '../../base/units.ts'
 import { findPackage, type Bundle, type PackageDependency, type Packages } from '../../rdd/index.ts'
 import {

@@ -12,7 +12,7 @@ import {
 } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
 import { isOutOfSpace } from '../disk/spill-failure.ts'
-import { appendLocal } from '../files/local-file.ts'
+import { appendLocal } from '../files/local/local-file.ts'
 import { BUNDLE_CACHE, BUNDLES } from './config.ts'
 import type { Eviction } from './disk-ledger.machine.ts'
 import type { FittedBundle } from './fit-bundle.ts'

@@ -3,9 +3,9 @@ import { dirname, join, normalize, posix, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { invalidOption, type ShoalError } from '../../base/index.ts'
-import { isWindows } from '../../base/machine-paths.ts'
+import { isWindows } from '../../base/paths/machine-paths.ts'
 import { withPlugAndPlayAdvice } from '../../base/process/plug-and-play.ts'
-import { localFailure } from '../files/local-file.ts'
+import { localFailure } from '../files/local/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
 /** The folder of the Shoal that is running. */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
-import { portablePath } from '../../base/machine-paths.ts'
+import { portablePath } from '../../base/paths/machine-paths.ts'
 import type { Bundle } from '../../rdd/client.ts'
 
 /**

@@ -2,7 +2,7 @@ import { ignoring, ShoalError } from '../../base/index.ts'
 import { VARCHAR, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Table } from '../../sql/client.ts'
 import { identifier } from '../../sql/duckdb/sql-text.ts'
-import { isWord, type Token } from '../../sql/parser/tokens.ts'
+import { isWord, type Token } from '../../sql/parser/text/tokens.ts'
 import {
   edited,
   errorPosition,

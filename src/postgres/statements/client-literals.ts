@@ -1,4 +1,4 @@
-import { isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
+import { isSign, isWord, type Token } from '../../sql/parser/text/tokens.ts'
 
 /** Clients write some values into a query as constants that DuckDB lacks or reads differently. Their users cannot change that. */
 

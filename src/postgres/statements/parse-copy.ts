@@ -1,5 +1,5 @@
 import { identifier } from '../../sql/duckdb/sql-text.ts'
-import { tokensOf } from '../../sql/parser/tokens.ts'
+import { tokensOf } from '../../sql/parser/text/tokens.ts'
 import { failure } from '../errors.ts'
 import type { CopyOptions, QueryText } from '../request.ts'
 import { queryText, readOnlyError } from './query-text.ts'

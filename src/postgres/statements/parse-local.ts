@@ -1,4 +1,4 @@
-import { isWord } from '../../sql/parser/tokens.ts'
+import { isWord } from '../../sql/parser/text/tokens.ts'
 import { SESSION_FUNCTIONS, type LocalItem, type Operand } from './statement.ts'
 import { isIdentifier, type TokenReader } from './token-reader.ts'
 

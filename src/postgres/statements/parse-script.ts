@@ -1,4 +1,4 @@
-import { isSign, isWord, tokensOf, type Token } from '../../sql/parser/tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from '../../sql/parser/text/tokens.ts'
 import { POSTGRES, type Dialect } from '../config.ts'
 import { failure, PostgresError } from '../errors.ts'
 import { parseCopy } from './parse-copy.ts'

@@ -1,4 +1,4 @@
-import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
+import { argumentsAt, isSign, isWord, type Token } from '../../sql/parser/text/tokens.ts'
 import { DATABASES, type Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 import type { QueryText } from '../request.ts'

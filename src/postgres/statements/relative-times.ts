@@ -1,4 +1,4 @@
-import { isSign, isWord, type Token } from '../../sql/parser/tokens.ts'
+import { isSign, isWord, type Token } from '../../sql/parser/text/tokens.ts'
 import type { BoundValue } from '../request.ts'
 
 const RELATIVE_TIME = /(?<![a-z])(?:now|today|tomorrow|yesterday)(?![a-z])/i

@@ -1,5 +1,5 @@
-import { TokenCursor } from '../../sql/parser/token-cursor.ts'
-import { argumentsAt, isSign, type Token } from '../../sql/parser/tokens.ts'
+import { TokenCursor } from '../../sql/parser/text/token-cursor.ts'
+import { argumentsAt, isSign, type Token } from '../../sql/parser/text/tokens.ts'
 import type { Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
 

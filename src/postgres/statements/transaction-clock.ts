@@ -1,4 +1,4 @@
-import { isSign, isWord, tokensOf } from '../../sql/parser/tokens.ts'
+import { isSign, isWord, tokensOf } from '../../sql/parser/text/tokens.ts'
 
 /** In PostgreSQL, `now()` and `current_date` are those of the transaction's start. DuckDB would read the clock in each query. */
 

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
-import { tokensOf } from '../../sql/parser/tokens.ts'
+import { tokensOf } from '../../sql/parser/text/tokens.ts'
 import type { MirrorFacts, SourceColumn } from '../../sql/serving.ts'
 import { OPAQUE_TYPES } from './opaque-types.ts'
 import { OWN_OIDS, SCALARS } from './types.ts'

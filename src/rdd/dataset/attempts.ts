@@ -1,5 +1,5 @@
 import type { Attempt } from '../plan/attempt.ts'
-import type { JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
+import type { JobRunner, PartialResult, RunOptions } from '../plan/ports/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { encodeUpdates } from '../shared/accumulator.ts'
 import { WARNINGS_ID } from '../shared/task-warnings.ts'

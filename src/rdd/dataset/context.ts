@@ -13,7 +13,7 @@ import * as sources from '../lineage/sources.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
 import { ClassRegistry } from '../plan/class-registry.ts'
 import type { Detacher } from '../plan/detached-job.ts'
-import type { FileResolver, JobRunner } from '../plan/job-runner.ts'
+import type { FileResolver, JobRunner } from '../plan/ports/job-runner.ts'
 import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
 import { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
@@ -26,7 +26,7 @@ import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
 import { insideOf, RDD, unionOf } from './rdd.ts'
-import type { FrameTypes, TableSink } from './table-sink.ts'
+import type { FrameTypes, TableSink } from './saving/table-sink.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {

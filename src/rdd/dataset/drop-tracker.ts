@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
 import { setBounded } from '../../base/maps.ts'
-import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/job-runner.ts'
+import type { JobLabels, JobRunner, PartialResult, RunOptions } from '../plan/ports/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
   isTolerant,

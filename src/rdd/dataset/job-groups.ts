@@ -2,14 +2,20 @@ import { randomUUID } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { actionSite } from '../call-site.ts'
-import { isCalling } from '../plan/calls.ts'
+import { isCalling } from '../plan/graph/calls.ts'
 import { ofOneVersion } from '../plan/input-version.ts'
-import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
-import { isLineageNeeded, omitsLineage } from '../plan/omitted-lineage.ts'
+import type {
+  JobLabels,
+  JobRunner,
+  CacheReport,
+  PartialResult,
+  RunOptions,
+} from '../plan/ports/job-runner.ts'
+import { isLineageNeeded, omitsLineage } from '../plan/graph/omitted-lineage.ts'
 import type { Plan } from '../plan/plan.ts'
-import { cut, type QueryTrace } from '../plan/query-trace.ts'
-import { hasAnySideEffects } from '../plan/run-once.ts'
-import type { StatementTrace } from '../plan/statement-trace.ts'
+import { cut, type QueryTrace } from '../plan/traces/query-trace.ts'
+import { hasAnySideEffects } from '../plan/graph/run-once.ts'
+import type { StatementTrace } from '../plan/traces/statement-trace.ts'
 import { writeOrigin } from '../plan/write-origin.ts'
 import { checkOptimize } from '../lineage/arguments.ts'
 import { markWritten, withWholeLineage } from '../lineage/assemble-plan.ts'

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { JOBS } from '../config.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
-import { cut } from '../plan/query-trace.ts'
+import { cut } from '../plan/traces/query-trace.ts'
 import { shownPath } from '../plan/remote-access.ts'
 import type { JobBatch, JobSubject } from '../plan/schema/job-subject.ts'
 

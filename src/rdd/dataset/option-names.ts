@@ -11,7 +11,7 @@ import type { TextFileOptions } from '../lineage/sources.ts'
 import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
 import type { AccumulatorParam } from '../shared/accumulator.ts'
 import type { ActionOptions } from './run.ts'
-import type { OutputOptions } from './saving.ts'
+import type { OutputOptions } from './saving/saving.ts'
 
 /** The options of the methods of datasets, for `checkOptionsOf`, which has the compiler compare them with the methods. */
 

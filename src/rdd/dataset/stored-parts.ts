@@ -1,10 +1,10 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { escapeGlob } from '../../base/glob.ts'
+import { escapeGlob } from '../../base/paths/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { origin } from '../lineage/builders.ts'
 import { builtin, type Lineage } from '../lineage/lineage.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
-import type { FileResolver } from '../plan/job-runner.ts'
+import type { FileResolver } from '../plan/ports/job-runner.ts'
 import type { Plan, StoredFile } from '../plan/plan.ts'
 
 /** Nothing can recompute the part files of a checkpoint or of a query's stored result, so a lost one is an error. */

@@ -1,5 +1,5 @@
 import { copyRow, RowEncoder } from '../../rows/index.ts'
-import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
+import { narrowInputs, type PartitionOf } from '../plan/graph/plan-graph.ts'
 import type { FunctionRef, NodeId, PlanNode } from '../plan/plan.ts'
 import type { MapRange } from '../plan/task.ts'
 import {

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { rowSelection } from '../../rows/selection.ts'
-import { closureRefs, parentIds, narrowInputs } from '../plan/plan-graph.ts'
+import { closureRefs, parentIds, narrowInputs } from '../plan/graph/plan-graph.ts'
 import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
 import type { MapRange } from '../plan/task.ts'
 import type { JoinKind, SemiJoin } from './tables/joined-rows.ts'

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { setBounded } from '../../base/maps.ts'
 import { reusableSource } from '../../closure/index.ts'
-import { isClosureRef } from '../plan/plan-graph.ts'
+import { isClosureRef } from '../plan/graph/plan-graph.ts'
 import type { Plan } from '../plan/plan.ts'
 import { ENGINE } from '../task/config.ts'
 

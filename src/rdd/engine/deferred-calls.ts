@@ -1,5 +1,5 @@
 import { assignsCaptured, returnsCollection } from '../../closure/index.ts'
-import { closureRefs } from '../plan/plan-graph.ts'
+import { closureRefs } from '../plan/graph/plan-graph.ts'
 import type { FunctionRef, Plan } from '../plan/plan.ts'
 import type { StreamContext } from '../task/stream-step.ts'
 import { closuresInTask, nodeOf, operatorName, type Branch, type BranchStep } from './branch.ts'

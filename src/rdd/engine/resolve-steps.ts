@@ -5,7 +5,7 @@ import type { ResolvedStep } from './pipeline.ts'
 import { copyingStep, holdsRows, mayReuseRows } from './reused-rows.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import type { TaskContext } from './task-context.ts'
-import type { CallShape, Origin } from './tracked-functions.ts'
+import type { CallShape, Origin } from './calls/tracked-functions.ts'
 
 interface StepContext {
   task: TaskContext

@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { lateChangeOf, mayReuseObjects, registeredClassesOf } from '../../closure/index.ts'
 import { copyRow } from '../../rows/index.ts'
-import { closureRefs } from '../plan/plan-graph.ts'
+import { closureRefs } from '../plan/graph/plan-graph.ts'
 import type { FunctionRef, Plan, Step } from '../plan/plan.ts'
 import { isAsyncIterable } from '../task/blocks/iterables.ts'
 import { closuresInTask, type Branch } from './branch.ts'

@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8'
 import { statelessFunction, type CapturedState, type DeserializeContext } from '../../closure/index.ts'
-import { closureRefs } from '../plan/plan-graph.ts'
+import { closureRefs } from '../plan/graph/plan-graph.ts'
 import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
 import type { CallTracker } from '../task/call-tracker.ts'
 import { invalid } from './branch.ts'
@@ -9,7 +9,13 @@ import { partitionFunction, type PartitionOf } from './builtins/partition-functi
 import type { CodeNames, CodeUse } from './code-names.ts'
 import type { UserFunction } from './loop-spec.ts'
 import { withCompleteRows } from './reused-rows.ts'
-import { awaitedClosure, notingOrigin, tracked, type CallShape, type Origin } from './tracked-functions.ts'
+import {
+  awaitedClosure,
+  notingOrigin,
+  tracked,
+  type CallShape,
+  type Origin,
+} from './calls/tracked-functions.ts'
 
 /** A worker's compiled code and closure state for one job. */
 export interface JobCode {

@@ -33,8 +33,8 @@ import type { StreamFunction } from '../task/stream-step.ts'
 import { isPromise } from '../../rows/values/awaited.ts'
 import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
-import { FOR_EACH } from './tracked-functions.ts'
-import { ConcurrentCalls } from './concurrent-calls.ts'
+import { FOR_EACH } from './calls/tracked-functions.ts'
+import { ConcurrentCalls } from './calls/concurrent-calls.ts'
 
 /**
  * Runs one attempt for `TaskRunner`. It chooses the sink that the stage needs (a shuffle writer or the plan's action),

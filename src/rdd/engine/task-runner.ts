@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { deserializeClosure, JobReads, type DeserializeContext } from '../../closure/index.ts'
 import { declareClass, isDeclared, takeUndeclared, useClasses } from '../../rows/index.ts'
-import { checkLostClasses } from '../plan/lost-classes.ts'
-import { narrowAncestry } from '../plan/plan-graph.ts'
+import { checkLostClasses } from '../plan/graph/lost-classes.ts'
+import { narrowAncestry } from '../plan/graph/plan-graph.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
   cachedSource,

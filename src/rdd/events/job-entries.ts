@@ -1,4 +1,4 @@
-import type { JobQuery, QueryPlan } from '../plan/query-trace.ts'
+import type { JobQuery, QueryPlan } from '../plan/traces/query-trace.ts'
 import type { JobStatement } from '../plan/schema/job-subject.ts'
 import type { JobView } from './job-view.ts'
 

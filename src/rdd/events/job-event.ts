@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { documented } from '../../base/documented-schema.ts'
-import { queryPlan } from '../plan/query-trace.ts'
+import { queryPlan } from '../plan/traces/query-trace.ts'
 import { printedLine } from '../output/task-output.ts'
 import { stageSamples } from '../plan/schema/stage-samples.ts'
 import { stepProfile } from '../plan/schema/step-profile.ts'

@@ -1,4 +1,4 @@
-import type { QueryPlan } from '../plan/query-trace.ts'
+import type { QueryPlan } from '../plan/traces/query-trace.ts'
 import { invariant, type WireError } from '../../base/errors.ts'
 import { truncate } from '../../base/printable.ts'
 import { JOB_EVENTS } from '../config.ts'

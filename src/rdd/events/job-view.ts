@@ -1,4 +1,4 @@
-import type { QueryPlan } from '../plan/query-trace.ts'
+import type { QueryPlan } from '../plan/traces/query-trace.ts'
 import type { StageSamples } from '../plan/schema/stage-samples.ts'
 import type {
   JobEvent,

@@ -4,7 +4,7 @@ import { piecesOf } from '../plan/inputs/text-splits.ts'
 import { stageNodes } from '../plan/explain.ts'
 import type { PlannedStage } from './job-event.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
-import { cut } from '../plan/query-trace.ts'
+import { cut } from '../plan/traces/query-trace.ts'
 import type { JobSpec } from '../scheduler/scheduler-types.ts'
 
 /** Longer lists of a stage's operators are elided in the middle. */

@@ -1,5 +1,5 @@
 import { callSite } from '../call-site.ts'
-import type { QueryText } from '../plan/query-trace.ts'
+import type { QueryText } from '../plan/traces/query-trace.ts'
 import { partitionCount } from './arguments.ts'
 import {
   builtin,

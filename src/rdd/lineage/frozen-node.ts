@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { pack } from '../../base/wire.ts'
+import { pack } from '../../base/transport/wire.ts'
 import {
   seemsVolatile,
   type ClosureLinks,
@@ -9,8 +9,8 @@ import {
 } from '../../closure/index.ts'
 import type { FieldStatistics } from '../plan/inputs/may-match.ts'
 import type { PlainScan } from '../plan/inputs/plain-scan.ts'
-import { isCalling } from '../plan/calls.ts'
-import { isClosureRef } from '../plan/plan-graph.ts'
+import { isCalling } from '../plan/graph/calls.ts'
+import { isClosureRef } from '../plan/graph/plan-graph.ts'
 import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
 

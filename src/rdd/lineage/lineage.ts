@@ -5,7 +5,7 @@ import type { ClosureLinks, PackageDependency, TracedClosure } from '../../closu
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { Attempt } from '../plan/attempt.ts'
 import type { Fragment, TableVersion } from '../plan/fragment.ts'
-import type { JobLabels } from '../plan/job-runner.ts'
+import type { JobLabels } from '../plan/ports/job-runner.ts'
 import type {
   Action,
   CombineSpec,
@@ -16,7 +16,7 @@ import type {
   TextSplit,
   TolerantText,
 } from '../plan/plan.ts'
-import type { QueryText, TracedStep } from '../plan/query-trace.ts'
+import type { QueryText, TracedStep } from '../plan/traces/query-trace.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import type { RddMarks } from './frozen-node.ts'
 

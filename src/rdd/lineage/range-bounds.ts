@@ -1,7 +1,7 @@
 import { encodeRows } from '../../rows/index.ts'
 import type { KeySample } from '../engine/builtins/shared-builtins.ts'
 import { compareValues } from '../../rows/values/ordering.ts'
-import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
+import type { JobRunner, RunOptions } from '../plan/ports/job-runner.ts'
 import type { Action, Plan } from '../plan/plan.ts'
 import { partials } from './requester.ts'
 import { sampledText } from '../plan/inputs/sampled-text.ts'

@@ -1,7 +1,7 @@
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { atCaller } from '../call-site.ts'
 import { decodeRows, wholeBatches } from '../../rows/index.ts'
-import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
+import type { JobRunner, RunOptions } from '../plan/ports/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { settleSnapshots } from './snapshots.ts'
 

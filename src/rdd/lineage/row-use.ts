@@ -1,4 +1,4 @@
-import { ROW_USES, type RowUse } from '../plan/calls.ts'
+import { ROW_USES, type RowUse } from '../plan/graph/calls.ts'
 import {
   ancestry,
   functionsOf,

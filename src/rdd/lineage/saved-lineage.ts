@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
-import { PARTITION_COLUMNS_MAX, type OutputLayout, type SaveMode } from '../../base/output-layout.ts'
+import { PARTITION_COLUMNS_MAX, type OutputLayout, type SaveMode } from '../../base/paths/output-layout.ts'
 import { declaresNested, type ColumnTypes } from '../../rows/types/declared-types.ts'
 import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { SaveCodec } from '../io/formats/file-writers.ts'

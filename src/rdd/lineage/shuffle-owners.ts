@@ -1,4 +1,4 @@
-import { parentIds } from '../plan/plan-graph.ts'
+import { parentIds } from '../plan/graph/plan-graph.ts'
 import type { NodeId, Plan } from '../plan/plan.ts'
 import { ownersByFingerprint } from './assemble-plan.ts'
 

@@ -1,6 +1,6 @@
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
-import { storeRows, type RowUse } from '../plan/calls.ts'
-import type { JobLabels } from '../plan/job-runner.ts'
+import { storeRows, type RowUse } from '../plan/graph/calls.ts'
+import type { JobLabels } from '../plan/ports/job-runner.ts'
 import { callsWhenRead, frozenNode, isReadOnce, type FrozenNode, type RddMarks } from './frozen-node.ts'
 import { ancestry, parentsOf, type Lineage, type LineageAction } from './lineage.ts'
 import { RowUses, type CapturesObjects } from './row-use.ts'

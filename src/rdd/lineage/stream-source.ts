@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 import { encodeRows, estimateBytes } from '../../rows/index.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
-import type { FileResolver } from '../plan/job-runner.ts'
+import type { FileResolver } from '../plan/ports/job-runner.ts'
 import type { FileRange } from '../plan/plan.ts'
 
 /** Partition boundaries fall between batches. */

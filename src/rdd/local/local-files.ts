@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto'
 import { matchesGlob } from 'node:path'
-import { isPattern, refuseAmbiguous, unescapeGlob } from '../../base/glob.ts'
-import { alreadyExists, discardedCopy, notADirectory, notFound } from '../../base/path-errors.ts'
+import { isPattern, refuseAmbiguous, unescapeGlob } from '../../base/paths/glob.ts'
+import { alreadyExists, discardedCopy, notADirectory, notFound } from '../../base/paths/path-errors.ts'
 import {
   checkAppend,
   FileNames,
   savedTwice,
   SUCCESS_NAME,
   type OutputMerge,
-} from '../../base/output-layout.ts'
+} from '../../base/paths/output-layout.ts'
 import { isUnsplittable } from '../../base/content/text-bytes.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
@@ -19,12 +19,12 @@ import type {
   FileVersions,
   ListOptions,
   StagedOutput,
-} from '../plan/job-runner.ts'
+} from '../plan/ports/job-runner.ts'
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
 import { checkSparesTables } from '../plan/tables/table-outputs.ts'
 import { directoriesOf, isFile, LocalStore, VersionedContents } from './local-store.ts'
 import { memoryVersions } from './memory-versions.ts'
-import { skips, wildcardNames, type SkipOptions } from '../../base/hidden-files.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../base/paths/hidden-files.ts'
 
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
 const SPLIT_SLOP = 1.1

@@ -8,7 +8,7 @@ import {
   type CacheReport,
   type PartialResult,
   type RunOptions,
-} from '../plan/job-runner.ts'
+} from '../plan/ports/job-runner.ts'
 import { partName } from '../plan/detached-job.ts'
 import { encodeSinkChunks } from '../plan/inputs/sink-chunks.ts'
 import { LocalFiles } from './local-files.ts'

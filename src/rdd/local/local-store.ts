@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { posix } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
 import type { Revision } from '../../base/revision.ts'
-import { alreadyExists, isADirectory, notADirectory, notFound } from '../../base/path-errors.ts'
+import { alreadyExists, isADirectory, notADirectory, notFound } from '../../base/paths/path-errors.ts'
 import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
-import type { FileStore, PlaceOptions, StoreEntry } from '../plan/file-store.ts'
+import type { FileStore, PlaceOptions, StoreEntry } from '../plan/ports/file-store.ts'
 
 const WATCH_POLL_MS = 5
 

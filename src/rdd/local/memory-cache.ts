@@ -1,5 +1,5 @@
 import { framedChunks } from '../engine/cache/partition-writer.ts'
-import type { CacheReport } from '../plan/job-runner.ts'
+import type { CacheReport } from '../plan/ports/job-runner.ts'
 import { MemorySpill } from './memory-spill.ts'
 import type { CacheContent, CacheKey, CachePorts, SpillFile } from '../plan/task.ts'
 

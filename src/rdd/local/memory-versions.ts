@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { invalidPath } from '../../base/errors.ts'
-import type { FileVersion, FileVersions, ListedFile } from '../plan/job-runner.ts'
+import type { FileVersion, FileVersions, ListedFile } from '../plan/ports/job-runner.ts'
 import type { LocalStore, VersionedContents } from './local-store.ts'
-import type { SkipOptions } from '../../base/hidden-files.ts'
+import type { SkipOptions } from '../../base/paths/hidden-files.ts'
 
 /**
  * The versions of the files of `createLocal()`. Nothing is awaited between a check and its change, so both are atomic.

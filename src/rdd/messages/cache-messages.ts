@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { documented } from '../../base/documented-schema.ts'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { count } from '../plan/schema/fields.ts'
 
 const sizes = {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { ErrorCode } from '../../base/errors.ts'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { JOBS } from '../config.ts'
 import { jobSubject } from '../plan/schema/job-subject.ts'
 import { detachedTerms } from '../plan/schema/detached-schema.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { resourcesSchema } from '../../base/resources-schema.ts'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { JOBS } from '../config.ts'
 import { bytes, count, SUFFIX_MAX } from '../plan/schema/fields.ts'
 import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/plan-schema.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { JOB_EVENTS } from '../config.ts'
 import { count, NAME_MAX } from '../plan/schema/fields.ts'
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { ErrorCode } from '../../base/errors.ts'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 
 /** Messages for tools that manage jobs but run none. They load no plan schema. */
 

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
-import { pack, unpack } from '../../base/wire.ts'
+import { pack, unpack } from '../../base/transport/wire.ts'
 import { JOBS } from '../config.ts'
 import type { FileRange, Plan, PlanNode, StoredFile } from '../plan/plan.ts'
-import { closureRefs, parentIds } from '../plan/plan-graph.ts'
+import { closureRefs, parentIds } from '../plan/graph/plan-graph.ts'
 import { plan } from '../plan/schema/plan-schema.ts'
 import { upgradePlan } from './upgrade-plan.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { bytes, count } from '../plan/schema/fields.ts'
 import { nothing } from './message-fields.ts'
 

@@ -11,7 +11,7 @@ import {
 import { LEVELS } from '../../closure/analysis/values.ts'
 import type { RowCondition } from '../../closure/index.ts'
 import { operatorName } from '../engine/branch.ts'
-import { parentIds } from '../plan/plan-graph.ts'
+import { parentIds } from '../plan/graph/plan-graph.ts'
 import type { AnalysedNode } from './analysed-plan.ts'
 import type { ShuffleDraft } from './written-shuffles.ts'
 

@@ -1,9 +1,9 @@
 import { inParallel } from '../../base/parallel.ts'
-import type { TableRows } from '../io/formats/parquet/table-rows.ts'
+import type { TableRows } from '../io/formats/parquet/delta/table-rows.ts'
 import { ownersByFingerprint } from '../lineage/assemble-plan.ts'
 import type { DeletionVector } from '../plan/fragment.ts'
 import { piecesOf } from '../plan/inputs/text-splits.ts'
-import { parentIds } from '../plan/plan-graph.ts'
+import { parentIds } from '../plan/graph/plan-graph.ts'
 import type { Plan, PlanNode, StoredFile } from '../plan/plan.ts'
 
 const HOLDS_AT_ONCE = 16

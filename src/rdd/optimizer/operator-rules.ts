@@ -17,8 +17,8 @@ import { LEVELS, type Level, type Origin } from '../../closure/analysis/values.t
 import type { RowCondition } from '../../closure/index.ts'
 import { builtinModel } from '../engine/builtins.ts'
 import { pureNodesOf } from '../lineage/assemble-plan.ts'
-import { withoutPlainPolicy } from '../plan/calls.ts'
-import { closureRefs } from '../plan/plan-graph.ts'
+import { withoutPlainPolicy } from '../plan/graph/calls.ts'
+import { closureRefs } from '../plan/graph/plan-graph.ts'
 import type { Action, FunctionRef, Plan, PlanNode, Step } from '../plan/plan.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { message } from '../../base/transport.ts'
+import { message } from '../../base/transport/transport.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
 import { count } from '../plan/schema/fields.ts'
 import { taskId } from '../plan/schema/task-schema.ts'

@@ -1,4 +1,4 @@
-import { narrowAncestry, type PartitionOf } from './plan-graph.ts'
+import { narrowAncestry, type PartitionOf } from './graph/plan-graph.ts'
 import type { Plan } from './plan.ts'
 import type { ShuffleInput } from './task.ts'
 

@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { humanTime } from '../../base/units.ts'
-import type { RunOptions } from './job-runner.ts'
+import type { RunOptions } from './ports/job-runner.ts'
 import type { Plan, PlanNode } from './plan.ts'
 import type { detachedTerms } from './schema/detached-schema.ts'
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
-import { pack, unpack } from '../../base/wire.ts'
+import { pack, unpack } from '../../base/transport/wire.ts'
 import type { WorkerModules } from '../../closure/index.ts'
 
 /** The `bytes` of a plan's modules. */

@@ -1,7 +1,7 @@
 import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
 import { JOBS } from '../config.ts'
-import { checkPartitions } from './partition-limit.ts'
-import { narrowInputs } from './plan-graph.ts'
+import { checkPartitions } from './graph/partition-limit.ts'
+import { narrowInputs } from './graph/plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from './plan.ts'
 import type { Stage } from './task.ts'
 

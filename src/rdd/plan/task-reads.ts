@@ -1,4 +1,4 @@
-import { narrowInputs, parentIds } from './plan-graph.ts'
+import { narrowInputs, parentIds } from './graph/plan-graph.ts'
 import type { NodeId, Plan, PlanNode, Step } from './plan.ts'
 import { planStages } from './planner.ts'
 

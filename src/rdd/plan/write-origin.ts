@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { toWire } from '../../base/errors.ts'
-import type { JobRunner } from './job-runner.ts'
-import type { QueryTrace } from './query-trace.ts'
+import type { JobRunner } from './ports/job-runner.ts'
+import type { QueryTrace } from './traces/query-trace.ts'
 import type { ChangedRows } from './schema/job-subject.ts'
-import { StatementTrace, type StatementStep } from './statement-trace.ts'
+import { StatementTrace, type StatementStep } from './traces/statement-trace.ts'
 
 /** Connects a save or statement with the jobs that it starts. `runWrite` clears it at the end. */
 export interface WriteOrigin {

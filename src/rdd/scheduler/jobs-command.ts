@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { ErrorCode } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
-import { jobQuery } from '../plan/query-trace.ts'
+import { jobQuery } from '../plan/traces/query-trace.ts'
 import { detachedTerms } from '../plan/schema/detached-schema.ts'
 import { changedRows, jobSubject } from '../plan/schema/job-subject.ts'
 import { count, NAME_MAX, REASON_MAX } from '../plan/schema/fields.ts'

@@ -1,5 +1,5 @@
 import { inspect, types } from 'node:util'
-import { describeTemporal, isTemporal } from '../../base/temporal.ts'
+import { describeTemporal, isTemporal } from '../../base/values/temporal.ts'
 import { truncate } from '../../base/printable.ts'
 
 /** Fields are left out beyond this length. */

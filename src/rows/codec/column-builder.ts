@@ -1,4 +1,4 @@
-import { TextColumnBuilder, textsOf, type TextColumn } from './text-column.ts'
+import { TextColumnBuilder, textsOf, type TextColumn } from './text/text-column.ts'
 
 /** Fewer values stay in a plain array: typed arrays cost more than the few rows of a bucket in a wide shuffle. */
 const ROWS_MIN = 16

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { copyDate } from '../../base/date-remainder.ts'
+import { copyDate } from '../../base/values/date-remainder.ts'
 import { extraNames, hasHiddenProperties, isEnumerable } from './extra-properties.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { isTemporal } from '../../base/temporal.ts'
+import { isTemporal } from '../../base/values/temporal.ts'
 import { hasCode } from '../../base/errors.ts'
 import {
   BATCH_ROWS_MAX,
@@ -19,7 +19,7 @@ import { asArray, type ColumnValues } from './column-builder.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
 import { objectSplitter } from './row-builder.ts'
-import { writeTexts } from './text-pairs.ts'
+import { writeTexts } from './text/text-pairs.ts'
 
 /**
  * Encodes batches. A column's kind is chosen from its first value. On a mismatch the column falls back to `any`, or the

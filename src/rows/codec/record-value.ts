@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { serialize } from 'node:v8'
-import { isTemporal } from '../../base/temporal.ts'
+import { isTemporal } from '../../base/values/temporal.ts'
 import { succeeds } from '../../base/fallbacks.ts'
 import { declaredId } from './declared-classes.ts'
 import { recordUndeclared } from './undeclared-classes.ts'

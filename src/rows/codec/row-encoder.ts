@@ -2,8 +2,8 @@ import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
 import { encodeBatch, encodeExactRow, encodePairBatch, encodePairBatches } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
 import { ColumnBuilder } from './column-builder.ts'
-import { encodeTextPairs } from './text-pairs.ts'
-import { TextSlices } from './text-slices.ts'
+import { encodeTextPairs } from './text/text-pairs.ts'
+import { TextSlices } from './text/text-slices.ts'
 
 /** The interval, in rows, at which sizes are sampled. */
 const SAMPLE_EVERY = 32

@@ -1,4 +1,4 @@
-import { hashedKey, type TemporalValue } from '../../base/temporal.ts'
+import { hashedKey, type TemporalValue } from '../../base/values/temporal.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
 /**

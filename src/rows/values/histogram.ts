@@ -1,4 +1,4 @@
-import { isTemporal, type TemporalValue } from '../../base/temporal.ts'
+import { isTemporal, type TemporalValue } from '../../base/values/temporal.ts'
 import { noNumber } from './number-of.ts'
 import { compareValues } from './ordering.ts'
 import { badValue } from './bad-value.ts'

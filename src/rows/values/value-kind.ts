@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { isTemporal } from '../../base/temporal.ts'
+import { isTemporal } from '../../base/values/temporal.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 /**

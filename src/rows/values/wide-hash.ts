@@ -1,5 +1,5 @@
-import { remainderOf } from '../../base/date-remainder.ts'
-import { temporalKey, type TemporalValue } from '../../base/temporal.ts'
+import { remainderOf } from '../../base/values/date-remainder.ts'
+import { temporalKey, type TemporalValue } from '../../base/values/temporal.ts'
 import { hashKey, tableMix } from './hashing.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 

@@ -18,7 +18,7 @@ import type {
 } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
-import { beginQuery } from '../../rdd/plan/query-trace.ts'
+import { beginQuery } from '../../rdd/plan/traces/query-trace.ts'
 import { writeOrigin } from '../../rdd/plan/write-origin.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
@@ -26,9 +26,9 @@ import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
 import { NamedResult } from './named-result.ts'
 import { ScriptProgress } from './script-progress.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { columnsOfTable, tableRows, writeToTable, type JobOptions } from './table-saving.ts'
+import { columnsOfTable, tableRows, writeToTable, type JobOptions } from './saving/table-saving.ts'
 import { holdQuery, queryOf, rowsOf, type Table } from './table.ts'
-import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
+import { WatchedWrite, type WriteTarget } from '../../rdd/dataset/saving/watched-write.ts'
 
 /** The result of a statement that `execute` has run. */
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {

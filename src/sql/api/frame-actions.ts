@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { checkArgumentCounts } from '../../rdd/argument-counts.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
-import { reportRefusedWrite } from '../../rdd/dataset/watched-write.ts'
+import { reportRefusedWrite } from '../../rdd/dataset/saving/watched-write.ts'
 import { checkArguments, mistakeOfCall } from '../../rdd/known-options.ts'
 import { sourcesOf } from '../frame/compiler/step-graph.ts'
 import type { FrameSource, FrameStep } from '../frame/compiler/step.ts'

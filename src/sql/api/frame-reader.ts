@@ -44,7 +44,7 @@ import type { QueryOptions, TableSource } from './query-engine.ts'
 import type { TableRegistry } from './table-registry.ts'
 import { Table } from './table.ts'
 
-declare module '../../rdd/dataset/table-sink.ts' {
+declare module '../../rdd/dataset/saving/table-sink.ts' {
   interface FrameTypes<Row, Types> {
     options: FrameOptions & { columns?: Types; types?: Types }
     frame: DataFrame<ObjectRow<Row, Types>>

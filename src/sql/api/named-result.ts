@@ -1,6 +1,6 @@
 import type { ComputedSource, ActionContext, TableSource } from './query-engine.ts'
 import type { Lazy } from '../../rdd/dataset/lazy.ts'
-import { NO_ORIGINS, valuesFrom, type ColumnOrigins, type FileValue } from '../duckdb/file-values.ts'
+import { NO_ORIGINS, valuesFrom, type ColumnOrigins, type FileValue } from '../duckdb/values/file-values.ts'
 
 /**
  * A deterministic result can be recomputed only while its input files exist. Small results are cheap to store, so they

@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { DatasetContext, environmentOf, type DatasetOptions } from '../../rdd/dataset/context.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
-import { reportRefusedWrite } from '../../rdd/dataset/watched-write.ts'
+import { reportRefusedWrite } from '../../rdd/dataset/saving/watched-write.ts'
 import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-options.ts'
 import { checkOptions, checkOptionsOf } from '../../rdd/known-options.ts'
 import { checkChoice, invalid } from '../../rdd/lineage/arguments.ts'
@@ -40,7 +40,7 @@ import {
   type TableOptions,
   type WorkersOf,
 } from './table-registry.ts'
-import { deltaTableSink, type HostOf } from './table-saving.ts'
+import { deltaTableSink, type HostOf } from './saving/table-saving.ts'
 import type { Table } from './table.ts'
 import type { Udf } from './udf.ts'
 

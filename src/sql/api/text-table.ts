@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { printable } from '../../base/printable.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
-import { cut } from '../../rdd/plan/query-trace.ts'
+import { cut } from '../../rdd/plan/traces/query-trace.ts'
 import { isNumeric, type DataType } from '../../rows/types/data-type.ts'
 import { parseSqlType } from '../../rows/types/duckdb-types.ts'
 

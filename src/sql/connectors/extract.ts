@@ -1,6 +1,6 @@
 import { inParallel } from '../../base/parallel.ts'
 import type { FoundFile } from '../../rdd/plan/inputs/file-layout.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { Database } from '../duckdb/database.ts'
 import { noRows } from '../duckdb/sql-text.ts'
 import { sessionTable } from '../sources/files-source.ts'

@@ -6,11 +6,11 @@ import {
   type ScalarType,
   type TypedColumn,
 } from '../../rows/types/data-type.ts'
-import { atUtc } from '../duckdb/instants.ts'
-import { jsonText } from '../duckdb/json-value.ts'
+import { atUtc } from '../duckdb/values/instants.ts'
+import { jsonText } from '../duckdb/values/json-value.ts'
 import { FAILURE_MARK } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
-import { instantText, numberText, withoutPointZero } from '../duckdb/value-text.ts'
+import { instantText, numberText, withoutPointZero } from '../duckdb/values/value-text.ts'
 import type { PostgresType } from './postgres-types.ts'
 
 /** Converts the values of a save to PostgreSQL. DuckDB prints each one, and PostgreSQL parses that text into a temporary table. */

@@ -1,6 +1,6 @@
 import { isAnyTimestamp, TIMESTAMP, type DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { dayOf } from '../duckdb/instants.ts'
+import { dayOf } from '../duckdb/values/instants.ts'
 import { castOperand } from './time-casts.ts'
 
 /** A value before and after a cast, both as SQL. */

@@ -9,7 +9,7 @@ import {
   type DataType,
 } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
-import { isUtcMidnight } from '../duckdb/instants.ts'
+import { isUtcMidnight } from '../duckdb/values/instants.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Conversion } from './conversion.ts'
 import { hasIgnoredEnding, hasNanoseconds, IGNORED_ENDING, OFFSET } from './time-casts.ts'

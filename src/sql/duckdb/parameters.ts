@@ -1,13 +1,13 @@
 import { types } from 'node:util'
 import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
-import { remainderOf } from '../../base/date-remainder.ts'
+import { remainderOf } from '../../base/values/date-remainder.ts'
 import {
   isTemporal,
   microsecondsOf,
   temporalType,
   type TemporalType,
   type TemporalValue,
-} from '../../base/temporal.ts'
+} from '../../base/values/temporal.ts'
 import type { Library } from './library.ts'
 import { literal } from './sql-text.ts'
 import { sqlInvalid } from './sql-errors.ts'

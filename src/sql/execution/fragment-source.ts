@@ -133,7 +133,7 @@ export function fragmentSource(
 /** Checks the results of a task against a table. The casts of tables are loaded on first use. */
 export function tableChecker(json: string, task: TaskContext, signal: AbortSignal): TableCheck {
   const table = JSON.parse(json)
-  const loaded = import('./table-check.ts')
+  const loaded = import('./output/table-check.ts')
   return async results => await (await loaded).tableFaults(table, results, task, signal)
 }
 

@@ -5,7 +5,7 @@ import { VALUE_COPIES } from '../duckdb/long-rows.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
 import type { StagedInput } from './staged-input.ts'
-import { namesGroupRows } from './written-files.ts'
+import { namesGroupRows } from './output/written-files.ts'
 
 /** TASK_MEMORY errors. DuckDB does not name the operator that ran out, so the message lists the query's candidates. */
 

@@ -15,9 +15,9 @@ import type { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { loadBindings } from '../duckdb/library.ts'
 import { identifier, renamed } from '../duckdb/sql-text.ts'
-import { valueConverter } from '../duckdb/value-converter.ts'
-import { batchesOf } from '../duckdb/vector-batches.ts'
-import { vectorValues } from '../duckdb/vector-values.ts'
+import { valueConverter } from '../duckdb/values/value-converter.ts'
+import { batchesOf } from '../duckdb/values/vector-batches.ts'
+import { vectorValues } from '../duckdb/values/vector-values.ts'
 
 /** The JavaScript type of a column's non-null values. */
 export type ValueKind = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes' | 'array' | 'object'

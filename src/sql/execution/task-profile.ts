@@ -5,7 +5,7 @@ import {
   type StepProfile,
   type UdfProfile,
 } from '../../rdd/plan/schema/step-profile.ts'
-import { cut } from '../../rdd/plan/query-trace.ts'
+import { cut } from '../../rdd/plan/traces/query-trace.ts'
 import type { Database } from '../duckdb/database.ts'
 import { literal, literalList } from '../duckdb/sql-text.ts'
 import { EMPTY_FILE_SUFFIX } from './counted-rows.ts'

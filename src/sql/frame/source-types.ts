@@ -1,4 +1,4 @@
-import type { TemporalTime, TemporalValue } from '../../base/temporal.ts'
+import type { TemporalTime, TemporalValue } from '../../base/values/temporal.ts'
 import type { RowOptions } from '../../rdd/plan/fragment.ts'
 import type { Flat, UntypedRow, With } from './row-types.ts'
 import type { SqlTypeValue } from './sql-type.ts'

@@ -1,4 +1,4 @@
-import type { TemporalTime } from '../../base/temporal.ts'
+import type { TemporalTime } from '../../base/values/temporal.ts'
 
 /** The JavaScript type of the non-null values of an SQL type, such as `(string | null)[]` for `'VARCHAR[]'`. */
 export type SqlTypeValue<Type extends string, Integer = bigint> = ValueOf<Parsed<Trimmed<Type>>, Integer>

@@ -33,7 +33,7 @@ type Written<Column> = Column extends `${infer Type} NOT NULL`
   ? SqlTypeInput<Type> | (Type extends 'VARCHAR' ? object & { getTime?: never } : never)
   : Written<`${Column & string} NOT NULL`> | null | undefined
 
-declare module '../../rdd/dataset/save-check.ts' {
+declare module '../../rdd/dataset/saving/save-check.ts' {
   interface SaveCheck<Rows, Name, Options> {
     // Without declared tables, any string is a name.
     problem: keyof StoredTables extends never ? string : Problem<Rows, Name, Options>

@@ -1,6 +1,6 @@
 import { isScalar, type DataType } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
-import { fieldStep } from '../duckdb/file-values.ts'
+import { fieldStep } from '../duckdb/values/file-values.ts'
 import type { Expression } from '../parser/tree.ts'
 
 /**

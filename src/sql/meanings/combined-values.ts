@@ -10,7 +10,7 @@ import {
   type Query,
   type SetOperation,
 } from '../parser/tree.ts'
-import type { QueryPart } from '../parser/type-probe.ts'
+import type { QueryPart } from '../parser/binding/type-probe.ts'
 import type { OperandTypes } from './operand-types.ts'
 
 /** The parts of a query in which DuckDB gives several numbers a common type that may not hold them all. */

@@ -25,7 +25,7 @@ import {
   type Expression,
   type Query,
 } from '../parser/tree.ts'
-import { inBindOrder, withReplaced, type QueryPart } from '../parser/type-probe.ts'
+import { inBindOrder, withReplaced, type QueryPart } from '../parser/binding/type-probe.ts'
 import { combinedIn, continuesChain, pinSortKeys } from './combined-values.ts'
 import { combined, DecimalPlaces, roomOf } from './decimal-places.ts'
 import type { CheckedQuery } from './loss-warnings.ts'

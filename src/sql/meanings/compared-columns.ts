@@ -14,11 +14,11 @@ import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { conversionOf } from '../conversions/conversion.ts'
 import { LOSSES } from '../conversions/losses.ts'
 import { castOperand, hasIgnoredEnding, IGNORED_ENDING } from '../conversions/time-casts.ts'
-import { atUtc } from '../duckdb/instants.ts'
+import { atUtc } from '../duckdb/values/instants.ts'
 import { FAILURE_MARK, failingCondition } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { Flow } from '../lineage/flows.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { isRandomCall } from '../parser/functions.ts'
 import {
   argumentsOf,
@@ -42,7 +42,7 @@ import {
   type Expression,
   type Query,
 } from '../parser/tree.ts'
-import { withReplaced, type QueryPart } from '../parser/type-probe.ts'
+import { withReplaced, type QueryPart } from '../parser/binding/type-probe.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { OperandTypes } from './operand-types.ts'
 

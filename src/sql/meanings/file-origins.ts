@@ -15,7 +15,7 @@ import {
   type FileColumn,
   type FileValue,
   type PassedValue,
-} from '../duckdb/file-values.ts'
+} from '../duckdb/values/file-values.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import {
   candidatesOf,

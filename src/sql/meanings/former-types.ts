@@ -1,11 +1,11 @@
 import { containsType, isInstant, type DataType, type TypedColumn } from '../../rows/types/data-type.ts'
 import { candidatesOf } from '../lineage/flows.ts'
 import { QueryLineage } from '../lineage/query-lineage.ts'
-import type { Binder } from '../parser/binder.ts'
-import { isOfFormerView } from '../parser/former-views.ts'
+import type { Binder } from '../parser/binding/binder.ts'
+import { isOfFormerView } from '../parser/rewrites/former-views.ts'
 import { argumentsOf, calledName, constantValue, functionCall } from '../parser/nodes.ts'
 import { isExpression, queriesIn, replaceNode, type Expression, type Query } from '../parser/tree.ts'
-import { inBindOrder, typeIn } from '../parser/type-probe.ts'
+import { inBindOrder, typeIn } from '../parser/binding/type-probe.ts'
 
 /**
  * Earlier releases inferred other types for some JSON values, and views converted those themselves. This adapts such

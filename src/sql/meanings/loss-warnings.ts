@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import type { QueryLineage } from '../lineage/query-lineage.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import type { Query } from '../parser/tree.ts'
 import type { TableSchemas } from './typed-lineage.ts'
 

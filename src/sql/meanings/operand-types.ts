@@ -5,7 +5,7 @@ import type { QueryLineage } from '../lineage/query-lineage.ts'
 import { constantValue, parameterOf, signature } from '../parser/nodes.ts'
 import type { Operand } from '../parser/operand-groups.ts'
 import { isExpression, type Expression, type Query } from '../parser/tree.ts'
-import { typeIn, type QueryPart } from '../parser/type-probe.ts'
+import { typeIn, type QueryPart } from '../parser/binding/type-probe.ts'
 import type { CheckedQuery } from './loss-warnings.ts'
 import { marked } from './result-instants.ts'
 

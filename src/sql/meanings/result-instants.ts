@@ -9,7 +9,7 @@ import {
   type TypedColumn,
 } from '../../rows/types/data-type.ts'
 import { isSameType } from '../../rows/types/duckdb-types.ts'
-import { withZones } from '../duckdb/instants.ts'
+import { withZones } from '../duckdb/values/instants.ts'
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import {
@@ -23,7 +23,7 @@ import {
   type ValueLineage,
 } from '../lineage/flows.ts'
 import type { Column } from '../lineage/scope.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { nameOf, outerTables } from '../parser/table-names.ts'
 import { lineageOf, type QueryInputs, type TableSchemas } from './typed-lineage.ts'
 

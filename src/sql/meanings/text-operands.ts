@@ -1,7 +1,7 @@
 import { isInstant, TIMESTAMPTZ, type DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { candidatesOf, isOfOneType, partTypes, type Flow } from '../lineage/flows.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { isCall, withArguments, withColumns } from '../parser/nodes.ts'
 import { replaceNode, type Query } from '../parser/tree.ts'
 import { lineageOf, type QueryInputs, type TableSchemas } from './typed-lineage.ts'

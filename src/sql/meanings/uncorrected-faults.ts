@@ -15,9 +15,9 @@ import { LOSSES } from '../conversions/losses.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { partTypes } from '../lineage/flows.ts'
-import { itemsOfOn } from '../parser/pivot-values.ts'
-import { argumentsAt, isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
-import { HOUR } from './repeated-hours.ts'
+import { itemsOfOn } from '../parser/rewrites/pivot-values.ts'
+import { argumentsAt, isSign, isWord, tokensOf, type Token } from '../parser/text/tokens.ts'
+import { HOUR } from './times/repeated-hours.ts'
 
 /** A query that runs as its text gets none of the rewrites that correct DuckDB. Its words and types show whether it may need one. */
 

@@ -52,7 +52,7 @@ import {
   visibleLeavesOf,
 } from './from-columns.ts'
 import { conjunction, fenced, named, qualified } from './trees.ts'
-import { isMethodCall } from '../parser/method-calls.ts'
+import { isMethodCall } from '../parser/rewrites/method-calls.ts'
 
 interface StageOptions {
   /** Selects the WHERE conjuncts to push down, where that is safe. @default all */

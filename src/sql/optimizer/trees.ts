@@ -1,6 +1,6 @@
 /** Syntax tree builders for optimizer rules. */
 import { fence } from '../planner/subqueries/inner-queries.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { argumentsOf, bareName, columnPath, derivedTable, operation } from '../parser/nodes.ts'
 import {
   copied,

@@ -1,7 +1,7 @@
 import { DuckError, NO_COMMIT_TIMESTAMP, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
-import type { Binder } from './binder.ts'
-import { located } from './source-text.ts'
+import type { Binder } from './binding/binder.ts'
+import { located } from './text/source-text.ts'
 import type { Statement } from './statement.ts'
 
 /** DuckDB's error for a statement that does not bind, at its position in the user's text. Its tables must be declared. */

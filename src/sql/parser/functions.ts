@@ -1,4 +1,4 @@
-import type { Binder } from './binder.ts'
+import type { Binder } from './binding/binder.ts'
 import {
   expressionsIn,
   ownExpressions,

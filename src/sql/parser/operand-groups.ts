@@ -1,6 +1,6 @@
 import { argumentsOf, calledName, fieldsOf, leavesOf, operationName, typed } from './nodes.ts'
 import { isExpression, mentionsKind, type Expression } from './tree.ts'
-import type { QueryPart } from './type-probe.ts'
+import type { QueryPart } from './binding/type-probe.ts'
 
 /** An expression, or a column of a table or inner query by its name or position. */
 export interface Operand {

@@ -2,11 +2,18 @@ import { parameterText } from '../duckdb/parameters.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded, identifier } from '../duckdb/sql-text.ts'
 import type { Scan } from '../../rdd/plan/fragment.ts'
-import type { Binder } from './binder.ts'
+import type { Binder } from './binding/binder.ts'
 import { Functions } from './functions.ts'
-import { edited, editedAgain, relocated, withPosition, type Edit, type EditedText } from './source-text.ts'
+import {
+  edited,
+  editedAgain,
+  relocated,
+  withPosition,
+  type Edit,
+  type EditedText,
+} from './text/source-text.ts'
 import { withNamedVersions, type TableVersion } from './table-versions.ts'
-import { argumentsAt, calledIn, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { argumentsAt, calledIn, hasQuery, isSign, isWord, tokensOf, type Token } from './text/tokens.ts'
 import { fromsIn, type Query } from './tree.ts'
 
 /** A call such as `read_csv('/a.csv', header = true)`. Its arguments are SQL. */

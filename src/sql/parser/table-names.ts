@@ -1,6 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
-import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from './text/tokens.ts'
 import { isFrom, isQuery, walk, type BaseTable, type Query } from './tree.ts'
 
 /** Renames every CTE uniquely, so that later passes can ignore scoping. @returns the references to real tables */

@@ -1,8 +1,8 @@
 import { sqlRefused } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { editedAgain, type Edit, type EditedText } from './source-text.ts'
+import { editedAgain, type Edit, type EditedText } from './text/source-text.ts'
 import { defaultAlias, opensTable } from './table-names.ts'
-import { argumentsAt, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { argumentsAt, hasQuery, isSign, isWord, tokensOf, type Token } from './text/tokens.ts'
 
 /** `name AT (VERSION => sql)` or `name AT (TIMESTAMP => sql)`. */
 export interface TableVersion {

@@ -1,6 +1,6 @@
 import type { DataType } from '../../rows/types/data-type.ts'
 import { parseSqlType } from '../../rows/types/duckdb-types.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { column, isNullLiteral, select, star, table } from '../parser/nodes.ts'
 import { queriesIn, type Query, type Select } from '../parser/tree.ts'
 import type { PlannerContext } from './planner-context.ts'

@@ -16,7 +16,7 @@ import { evenRuns, assignSplits, type ScanAssignment } from './steps/scan-assign
 import type { StepRunner } from './steps/step-runner.ts'
 import { bucketOf, hashOf, reading, ROWS, type Input, type Step, type View } from './steps/step.ts'
 import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import type { Functions } from '../parser/functions.ts'
 
 /**

@@ -3,7 +3,7 @@ import { folded, identifier, nameList, renamed, withUniqueNames } from '../duckd
 import { PART_NUMBER } from '../../rdd/plan/fragment.ts'
 import { hasLongRows, weightOf, weightOfAll, type Exchange } from './steps/relation.ts'
 import { keyText, reading, ROWS, type Step } from './steps/step.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { bareName, isOrderByAll, positionOf, signature } from '../parser/nodes.ts'
 import { ownExpressions, type Expression, type Order, type Query } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/not-distributable.ts'

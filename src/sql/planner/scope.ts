@@ -4,7 +4,7 @@ import type { Relation } from './steps/relation.ts'
 import type { View } from './steps/step.ts'
 import { column, columnPath, nameParts } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
-import { isMethodCall, withoutMethodCalls } from '../parser/method-calls.ts'
+import { isMethodCall, withoutMethodCalls } from '../parser/rewrites/method-calls.ts'
 
 /**
  * Resolves names and expressions to the table that they come from, where that is certain.

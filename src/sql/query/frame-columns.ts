@@ -9,7 +9,7 @@ import {
 } from '../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../rows/types/duckdb-types.ts'
 import { identifier, literal, renamed } from '../duckdb/sql-text.ts'
-import { withoutPointZero } from '../duckdb/value-text.ts'
+import { withoutPointZero } from '../duckdb/values/value-text.ts'
 import type { Step } from '../planner/steps/step.ts'
 import type { BoundQuery } from './query-run.ts'
 

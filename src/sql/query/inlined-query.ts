@@ -1,6 +1,6 @@
 import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
-import { Binder } from '../parser/binder.ts'
+import { Binder } from '../parser/binding/binder.ts'
 import { isPlainStar } from '../parser/nodes.ts'
 import { readStatement } from '../parser/statement.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'

@@ -2,7 +2,7 @@ import type { Snapshot } from '../delta/log/snapshot.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import type { SharedLookup } from '../sources/catalog/named-tables.ts'
 import { deltaSource } from '../sources/delta/delta-source.ts'
-import type { FileValue } from '../duckdb/file-values.ts'
+import type { FileValue } from '../duckdb/values/file-values.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
 
 /** How a query of a statement is bound and planned. */

@@ -1,5 +1,5 @@
 import { invariant } from '../../base/errors.ts'
-import { isCoarseTime } from '../meanings/averaged-dates.ts'
+import { isCoarseTime } from '../meanings/times/averaged-dates.ts'
 import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { planOptimized } from '../optimizer/plan-optimized.ts'
 import type { OptimizerRule } from '../optimizer/optimizer-rule.ts'

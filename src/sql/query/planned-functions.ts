@@ -4,11 +4,11 @@ import { declaredName, parseDeclaredType } from '../../rows/types/declared-types
 import { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { TRY_PREFIX } from '../duckdb/sql-text.ts'
-import { Binder } from '../parser/binder.ts'
+import { Binder } from '../parser/binding/binder.ts'
 import { Functions } from '../parser/functions.ts'
 import { calledName } from '../parser/nodes.ts'
 import type { UdfDefinition } from '../udf/definition.ts'
-import { zonedType } from '../duckdb/instants.ts'
+import { zonedType } from '../duckdb/values/instants.ts'
 
 /** Refuses the names of DuckDB's functions, which the planner's SQL relies on, and of its keywords. @throws SQL_INVALID */
 export async function checkNames(udfs: readonly FragmentFunction[], signal: AbortSignal): Promise<void> {

@@ -1,5 +1,5 @@
 import { resultsOf, type Functions } from '../parser/functions.ts'
-import { mayGenerate } from '../parser/generators.ts'
+import { mayGenerate } from '../parser/traits/generators.ts'
 import { calledName } from '../parser/nodes.ts'
 import { expressionsIn, fromsIn, queriesIn, tablesIn, type Expression, type Query } from '../parser/tree.ts'
 import { partsOfTables, type PlannerContext } from '../planner/planner-context.ts'

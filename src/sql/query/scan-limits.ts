@@ -1,6 +1,6 @@
 import { ignoreDuckError } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { Binder } from '../parser/binder.ts'
+import type { Binder } from '../parser/binding/binder.ts'
 import { windowsOf, type Functions } from '../parser/functions.ts'
 import { bareName, conjuncts, isOrderByAll, itemName, positionOf } from '../parser/nodes.ts'
 import { ifDistributable } from '../parser/not-distributable.ts'

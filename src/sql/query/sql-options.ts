@@ -1,4 +1,4 @@
-import { hasNanoseconds, isTemporal } from '../../base/temporal.ts'
+import { hasNanoseconds, isTemporal } from '../../base/values/temporal.ts'
 import type { TypedColumn } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import { loadLibrary } from '../duckdb/library.ts'

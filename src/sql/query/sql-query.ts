@@ -17,13 +17,13 @@ import { mixedJsonWarnings } from './saving/mixed-json-warnings.ts'
 import type { Binding } from './pins.ts'
 import { withTwins, zoned } from './planned-functions.ts'
 import { plainScanOf, readsTableGroups } from './plain-scan.ts'
-import { calledIn, tokensOf } from '../parser/tokens.ts'
-import { refuseSparkSyntax } from '../parser/spark-syntax.ts'
+import { calledIn, tokensOf } from '../parser/text/tokens.ts'
+import { refuseSparkSyntax } from '../parser/text/spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery } from './query-run.ts'
 import type { QuerySpec } from './query-spec.ts'
 import { dividedForFunctions } from './rdd-partitions.ts'
-import { withNestedZones } from '../duckdb/instants.ts'
+import { withNestedZones } from '../duckdb/values/instants.ts'
 import { resultOf } from '../planner/subqueries/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saving/saved-formats.ts'
 import { attemptOf } from './short/attempt.ts'
@@ -63,7 +63,7 @@ import {
   valuesFrom,
   type ColumnOrigins,
   type FileValue,
-} from '../duckdb/file-values.ts'
+} from '../duckdb/values/file-values.ts'
 import { TextSources } from '../sources/text-sources.ts'
 import { plainSettings, storeResult, type ComputedResult, type ComputedSource } from './computed-source.ts'
 

@@ -7,7 +7,7 @@ import type { ExchangeSizes, FragmentOutput, QuerySettings } from '../../rdd/pla
 import type { PlanNode } from '../../rdd/plan/plan.ts'
 import { Database } from '../duckdb/database.ts'
 import { isExchangeable } from '../duckdb/exchange-types.ts'
-import { fixedOrigins } from '../duckdb/file-values.ts'
+import { fixedOrigins } from '../duckdb/values/file-values.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, reader } from '../duckdb/sql-text.ts'
 import { withFallback } from '../parser/not-distributable.ts'

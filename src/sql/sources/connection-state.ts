@@ -1,5 +1,5 @@
 import type { TableVersion } from '../../rdd/plan/fragment.ts'
-import type { FileVersion } from '../../rdd/plan/job-runner.ts'
+import type { FileVersion } from '../../rdd/plan/ports/job-runner.ts'
 import type { WriteState } from '../delta/write/write-txn.ts'
 import type { SqlUser } from './table-grant.ts'
 import type { FixedVersions } from './fixed-versions.ts'

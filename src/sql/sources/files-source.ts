@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../base/content/bad-content.ts'
-import { unescapeGlob } from '../../base/glob.ts'
-import { slashedSource } from '../../base/machine-paths.ts'
+import { unescapeGlob } from '../../base/paths/glob.ts'
+import { slashedSource } from '../../base/paths/machine-paths.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
@@ -14,7 +14,7 @@ import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { FoundFile } from '../../rdd/plan/inputs/file-layout.ts'
 import type { Scan } from '../../rdd/plan/fragment.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import type { Lister } from '../../rdd/plan/tables/table-formats.ts'
 import { listingAhead } from '../../rdd/plan/tables/table-inputs.ts'
@@ -39,7 +39,7 @@ import {
   readerOrigins,
   valuesFrom,
   type ColumnOrigins,
-} from '../duckdb/file-values.ts'
+} from '../duckdb/values/file-values.ts'
 import { SkippedFiles } from '../../rdd/plan/inputs/skipped-files.ts'
 
 /** Files as a query names them. */

@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { ignoring } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { listingOf, LOG_FOLDER } from '../delta/log/log-files.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { loadSnapshot } from '../delta/log/table-log.ts'

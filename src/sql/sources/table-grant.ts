@@ -1,5 +1,5 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { nameMatcher } from '../../base/glob.ts'
+import { nameMatcher } from '../../base/paths/glob.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { calledName, isPlainStar, select, signature } from '../parser/nodes.ts'
 import type { Statement } from '../parser/statement.ts'

@@ -4,7 +4,7 @@ import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
 import type { ZoneFilter } from '../planner/skipping/zone-filter.ts'
-import type { ColumnOrigins, FileValue } from '../duckdb/file-values.ts'
+import type { ColumnOrigins, FileValue } from '../duckdb/values/file-values.ts'
 
 export interface TableColumn extends TypedColumn {
   /** A field of objects, as in an RDD or a JSON file. Its position says nothing, because keys come in any order. */

@@ -1,5 +1,5 @@
 import type { ActionContext } from '../planner/steps/step-runner.ts'
-import type { FileValue } from '../duckdb/file-values.ts'
+import type { FileValue } from '../duckdb/values/file-values.ts'
 import type { TableSource } from './table-source.ts'
 
 /** The tables of a query that reads some values of files as text. Each is made once, however often the query is bound. */

@@ -1,7 +1,7 @@
 import type { ShoalError } from '../../base/errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import { TokenCursor } from '../parser/token-cursor.ts'
-import { isSign } from '../parser/tokens.ts'
+import { TokenCursor } from '../parser/text/token-cursor.ts'
+import { isSign } from '../parser/text/tokens.ts'
 import { itemsOf, type Script, type Tokens } from './script.ts'
 
 /** As for DuckDB's expressions. Parsers recurse over parentheses. */

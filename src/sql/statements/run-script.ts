@@ -10,8 +10,14 @@ import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { literal } from '../duckdb/sql-text.ts'
 import { withoutUrlSecrets } from '../sources/catalog/named-tables.ts'
 import { checkOptions, parametersOf, type QueryOptions } from '../query/sql-options.ts'
-import { Binder } from '../parser/binder.ts'
-import { errorPosition, located, relocated, withPosition, type EditedText } from '../parser/source-text.ts'
+import { Binder } from '../parser/binding/binder.ts'
+import {
+  errorPosition,
+  located,
+  relocated,
+  withPosition,
+  type EditedText,
+} from '../parser/text/source-text.ts'
 import { readStatement, type Statement } from '../parser/statement.ts'
 import { Cursor } from './cursor.ts'
 import { maintainTable, type FinishedWrite } from './maintenance/auto-maintenance.ts'

@@ -2,9 +2,9 @@ import type { ShoalError } from '../../base/errors.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import { edited, located, type Edit, type EditedText } from '../parser/source-text.ts'
+import { edited, located, type Edit, type EditedText } from '../parser/text/source-text.ts'
 import { checkLists, parameterNames } from '../parser/statement.ts'
-import { isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from '../parser/text/tokens.ts'
 
 export type Tokens = readonly Token[]
 

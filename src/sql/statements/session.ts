@@ -6,14 +6,14 @@ import type { TouchedFile, Transaction, WriteContext } from '../delta/write/tran
 import type { TableWrite } from '../delta/write/table-write.ts'
 import type { CommitStamp, WriteTxn } from '../delta/write/write-txn.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
+import type { SavedTable } from '../../rdd/dataset/saving/table-sink.ts'
 import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { TableColumn, TableSource } from '../sources/table-source.ts'
 import type { Binding } from '../query/pins.ts'
 import type { SavedFormat } from '../query/saving/saved-formats.ts'
 import type { StoredRows } from '../query/stored-rows.ts'
-import type { EditedText } from '../parser/source-text.ts'
-import type { RowOrigins } from '../duckdb/file-values.ts'
+import type { EditedText } from '../parser/text/source-text.ts'
+import type { RowOrigins } from '../duckdb/values/file-values.ts'
 import type { Query } from '../parser/tree.ts'
 
 /** The kind of a statement. SHOW, DESCRIBE and SUMMARIZE count as SELECT. */

@@ -2,8 +2,8 @@ import { types as nodeTypes } from 'node:util'
 import { DECIMAL_DIGITS_MAX, type DataType } from '../../rows/types/data-type.ts'
 import { sqlName } from '../../rows/types/duckdb-types.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
-import type { EditedText } from '../parser/source-text.ts'
-import { isWord } from '../parser/tokens.ts'
+import type { EditedText } from '../parser/text/source-text.ts'
+import { isWord } from '../parser/text/tokens.ts'
 import { generated, replacing, type Script, type Tokens } from './script.ts'
 
 /**

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import {
   CHECKPOINTS,
   damaged,

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withDeadline, type AbortOptions } from '../../base/time/deadline.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { encodeRecord, recordName, type CheckpointHead, type CheckpointRecord } from './checkpoint-record.ts'
 import {
   checkpointPath,

@@ -1,6 +1,6 @@
 import { ignoring, ShoalError, toWire } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
 import { CHECKPOINTS, decodeRecord, recordName, sessionOf, type CheckpointHead } from './checkpoint-record.ts'
 import { checkpointPath, holderOf, loadCheckpoint, revokeLease, sequencesOf } from './checkpoint-store.ts'

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { listingOf, LOG_FOLDER, paddedVersion } from '../delta/log/log-files.ts'
 import type { CheckpointHead, TablePosition } from './checkpoint-record.ts'
 

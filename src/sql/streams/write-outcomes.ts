@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events'
 import { toWire } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import { writeWatchers, type WatchedWrite, type WriteTarget } from '../../rdd/dataset/watched-write.ts'
+import { writeWatchers, type WatchedWrite, type WriteTarget } from '../../rdd/dataset/saving/watched-write.ts'
 import { openBatches, type WriteState } from '../delta/write/write-txn.ts'
 import { targetPath } from '../sources/catalog/catalog.ts'
 

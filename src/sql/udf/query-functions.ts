@@ -8,7 +8,7 @@ import { PlanFunctions } from '../../rdd/lineage/plan-functions.ts'
 import type { FragmentFunction } from '../../rdd/plan/fragment.ts'
 import { Accumulator } from '../../rdd/shared/accumulator.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { calledIn } from '../parser/tokens.ts'
+import { calledIn } from '../parser/text/tokens.ts'
 import type { UdfDefinition } from './definition.ts'
 
 /** By folded name. */

@@ -2,7 +2,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import type { LeafColumn } from '../../rdd/io/formats/parquet/writer/leaf-column.ts'
 import type { DeclaredType } from '../../rows/types/declared-types.ts'
-import { ENTRY_BYTES, INLINED_BYTES_MAX } from '../duckdb/vector-values.ts'
+import { ENTRY_BYTES, INLINED_BYTES_MAX } from '../duckdb/values/vector-values.ts'
 
 type Api = typeof Bindings
 

@@ -2,7 +2,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import { invariant } from '../../base/errors.ts'
 import type { LeafColumn } from '../../rdd/io/formats/parquet/writer/leaf-column.ts'
 import type { DeclaredScalar, DeclaredType } from '../../rows/types/declared-types.ts'
-import { ENTRY_BYTES } from '../duckdb/vector-values.ts'
+import { ENTRY_BYTES } from '../duckdb/values/vector-values.ts'
 import type { ResultStrings } from './result-strings.ts'
 
 /** Fills DuckDB's vectors from the leaves of a Parquet column writer, which has checked and encoded the values. */

@@ -5,9 +5,9 @@ import { containsKind, type TypedColumn } from '../../rows/types/data-type.ts'
 import type { Database } from '../duckdb/database.ts'
 import { folded, identifier, noRows } from '../duckdb/sql-text.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
-import { boundCallsIn, type BoundCall } from '../parser/bound-calls.ts'
-import { edited, type Edit } from '../parser/source-text.ts'
-import { argumentsAt, calledIn, isSign, isWord, tokensOf, type Token } from '../parser/tokens.ts'
+import { boundCallsIn, type BoundCall } from '../parser/binding/bound-calls.ts'
+import { edited, type Edit } from '../parser/text/source-text.ts'
+import { argumentsAt, calledIn, isSign, isWord, tokensOf, type Token } from '../parser/text/tokens.ts'
 import { mentionsKind } from '../parser/tree.ts'
 
 /**

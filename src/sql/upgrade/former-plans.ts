@@ -1,10 +1,10 @@
 import type { Fragment } from '../../rdd/plan/fragment.ts'
-import { parentIds } from '../../rdd/plan/plan-graph.ts'
+import { parentIds } from '../../rdd/plan/graph/plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from '../../rdd/plan/plan.ts'
 import { containsKind } from '../../rows/types/data-type.ts'
 import { parseColumns } from '../../rows/types/duckdb-types.ts'
 import { minorOf } from '../duckdb/version/supported.ts'
-import { calledIn, isWord, tokensOf } from '../parser/tokens.ts'
+import { calledIn, isWord, tokensOf } from '../parser/text/tokens.ts'
 
 /** What a leader must know of the plans that releases up to 0.8.0 made with DuckDB 1.5. It loads no DuckDB to parse them. */
 

@@ -1,8 +1,8 @@
 import type { Database } from '../duckdb/database.ts'
 import type { TypedFragment } from '../duckdb/typed-plan.ts'
-import { Binder } from '../parser/binder.ts'
-import { withAliasesInText } from '../parser/aliases-in-text.ts'
-import { edited } from '../parser/source-text.ts'
+import { Binder } from '../parser/binding/binder.ts'
+import { withAliasesInText } from '../parser/rewrites/aliases-in-text.ts'
+import { edited } from '../parser/text/source-text.ts'
 import { withFormerBuckets } from './former-buckets.ts'
 import { isFormerFragment } from './former-plans.ts'
 

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { RunDetails } from '../../../src/cli/mesh/run-report.ts'
+import type { RunDetails } from '../../../src/cli/mesh/jobs/run-report.ts'
 import type { Schedule } from '../../../src/node/control.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { shoal, startShoal } from '../../support/cli/cli-process.ts'

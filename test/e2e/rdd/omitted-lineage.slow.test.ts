@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../src/node/index.ts'
 import { insideOf } from '../../../src/rdd/dataset/rdd.ts'
 import { frozen } from '../../../src/rdd/dataset/run.ts'
-import { LINEAGE_NEEDED } from '../../../src/rdd/plan/omitted-lineage.ts'
+import { LINEAGE_NEEDED } from '../../../src/rdd/plan/graph/omitted-lineage.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { readAttempts, recordAttempt } from '../../support/rdd/attempt-log.ts'
 import {

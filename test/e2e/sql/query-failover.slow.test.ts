@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { listedQuery, queryDetails } from '../../../src/cli/mesh/query-report.ts'
+import { listedQuery, queryDetails } from '../../../src/cli/mesh/jobs/query-report.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 

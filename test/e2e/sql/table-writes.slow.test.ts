@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { MeshStore } from '../../../src/node/client/mesh-store.ts'
+import { MeshStore } from '../../../src/node/client/files/mesh-store.ts'
 import { commitName } from '../../../src/sql/delta/log/log-files.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { hasDeltalake, python } from '../../support/sql/deltalake.ts'

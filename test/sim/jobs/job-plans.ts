@@ -1,5 +1,5 @@
 import { below, type Random } from '../../../src/base/index.ts'
-import { narrowInputs } from '../../../src/rdd/plan/plan-graph.ts'
+import { narrowInputs } from '../../../src/rdd/plan/graph/plan-graph.ts'
 import type { NodeId, PartitionerSpec, Plan, PlanNode } from '../../../src/rdd/plan/plan.ts'
 
 /**

@@ -3,7 +3,7 @@ import { SCHEDULER } from '../../../src/rdd/config.ts'
 import { partitionInputs } from '../../../src/rdd/plan/inputs/partition-inputs.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../src/rdd/plan/planner.ts'
-import { runOnceStages } from '../../../src/rdd/plan/run-once.ts'
+import { runOnceStages } from '../../../src/rdd/plan/graph/run-once.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { JobSpec, SchedulerEffect, SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import {

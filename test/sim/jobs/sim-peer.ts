@@ -1,5 +1,5 @@
 import type { WireError } from '../../../src/base/index.ts'
-import { cacheKey } from '../../../src/node/executor/worker/partition-cache.ts'
+import { cacheKey } from '../../../src/node/executor/worker/storage/partition-cache.ts'
 import { cacheVersion } from '../../../src/rdd/plan/cache-version.ts'
 import type { NodeId, Plan } from '../../../src/rdd/plan/plan.ts'
 import type {

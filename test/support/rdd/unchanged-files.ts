@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { FileVersion, FileVersions } from '../../../src/rdd/plan/job-runner.ts'
+import type { FileVersion, FileVersions } from '../../../src/rdd/plan/ports/job-runner.ts'
 
 /** An empty directory of some storage. */
 export interface TestStorage {

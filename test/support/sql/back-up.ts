@@ -1,4 +1,4 @@
-import type { FileResolver } from '../../../src/rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../src/rdd/plan/ports/job-runner.ts'
 
 /** Copies a directory. @returns a function that restores it */
 export async function backUp({ store }: FileResolver, directory: string): Promise<() => Promise<void>> {

@@ -1,6 +1,6 @@
 import { pick, seededRandom } from '../../../src/base/random.ts'
-import { edited } from '../../../src/sql/parser/source-text.ts'
-import { isSign, tokensOf } from '../../../src/sql/parser/tokens.ts'
+import { edited } from '../../../src/sql/parser/text/source-text.ts'
+import { isSign, tokensOf } from '../../../src/sql/parser/text/tokens.ts'
 
 const INTEGERS = ['0', '1', '7', '128', '70000', '16777217', '999999999']
 const TEXTS = [`''`, `'a'`, `'b c'`]

@@ -1,6 +1,6 @@
 import { insideOf } from '../../../src/rdd/dataset/rdd.ts'
-import type { SavedTable } from '../../../src/rdd/dataset/table-sink.ts'
-import { writeToTable } from '../../../src/sql/api/table-saving.ts'
+import type { SavedTable } from '../../../src/rdd/dataset/saving/table-sink.ts'
+import { writeToTable } from '../../../src/sql/api/saving/table-saving.ts'
 import { rowsOf, type Table } from '../../../src/sql/api/table.ts'
 import type { TableWrite } from '../../../src/sql/delta/write/table-write.ts'
 

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
-import { jobTable } from '../../../src/cli/mesh/mesh-jobs.ts'
-import { describeRun } from '../../../src/cli/mesh/run-report.ts'
-import { scheduleTable } from '../../../src/cli/mesh/schedules.ts'
+import { jobTable } from '../../../src/cli/mesh/jobs/mesh-jobs.ts'
+import { describeRun } from '../../../src/cli/mesh/jobs/run-report.ts'
+import { scheduleTable } from '../../../src/cli/submit/schedules.ts'
 import type { JobListing, RunOutput } from '../../../src/node/control.ts'
 import { attemptOn, listedRun, RUN_ID } from '../../support/cli/listed-runs.ts'
 

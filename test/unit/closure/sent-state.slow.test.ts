@@ -3,7 +3,7 @@ import { meshVersionFor, VersionGate } from '../../../src/node/jobs/version-gate
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
 import { encodePlan } from '../../../src/rdd/messages/plan-codec.ts'
-import type { JobRunner } from '../../../src/rdd/plan/job-runner.ts'
+import type { JobRunner } from '../../../src/rdd/plan/ports/job-runner.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { SqlContext } from '../../../src/sql/index.ts'
 import { OwnProject } from '../../support/closure/own-project.ts'

@@ -3,7 +3,7 @@ import { SessionState } from '../../../src/postgres/session/session-state.machin
 import { parseScript } from '../../../src/postgres/statements/parse-script.ts'
 import { possibleTables } from '../../../src/postgres/statements/query-text.ts'
 import { mayHaveRelativeTime } from '../../../src/postgres/statements/relative-times.ts'
-import { tokensOf } from '../../../src/sql/parser/tokens.ts'
+import { tokensOf } from '../../../src/sql/parser/text/tokens.ts'
 
 const parsed = (text: string) => parseScript(text)[0]
 

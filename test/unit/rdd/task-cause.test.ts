@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { fromWire, toWire } from '../../../src/base/errors.ts'
-import { decodeThrown, encodeThrown } from '../../../src/base/thrown-value.ts'
+import { decodeThrown, encodeThrown } from '../../../src/base/values/thrown-value.ts'
 import { createLocal } from '../../../src/index.ts'
 
 async function failureOf(fn: () => unknown): Promise<Error> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { dateWithRemainder, exactIsoText } from '../../../src/base/date-remainder.ts'
+import { dateWithRemainder, exactIsoText } from '../../../src/base/values/date-remainder.ts'
 import { EXTENDED_VERSION } from '../../../src/rows/codec/batch-format.ts'
 import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 

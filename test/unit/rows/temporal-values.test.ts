@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeThrown, encodeThrown } from '../../../src/base/thrown-value.ts'
+import { decodeThrown, encodeThrown } from '../../../src/base/values/thrown-value.ts'
 import { refreshVariable } from '../../../src/closure/worker/refresh-variable.ts'
 import { createLocal } from '../../../src/index.ts'
 import { copyRow, decodeRows, encodeRows } from '../../../src/rows/index.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
-import { QueryTrace } from '../../../src/rdd/plan/query-trace.ts'
-import { StatementTrace } from '../../../src/rdd/plan/statement-trace.ts'
+import { QueryTrace } from '../../../src/rdd/plan/traces/query-trace.ts'
+import { StatementTrace } from '../../../src/rdd/plan/traces/statement-trace.ts'
 import { runWrite } from '../../../src/rdd/plan/write-origin.ts'
 import type { ListedJob } from '../../../src/web/api/api-types.ts'
 import { entriesOf, matchesSearch, shownStatus } from '../../../src/web/page/model/queries.ts'

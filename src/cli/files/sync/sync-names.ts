@@ -1,9 +1,9 @@
 import { posix } from 'node:path'
 import { invalidOption, ShoalError } from '../../../base/errors.ts'
-import { expandBraces, nameMatcher } from '../../../base/glob.ts'
+import { expandBraces, nameMatcher } from '../../../base/paths/glob.ts'
 import { TRASH_NAME } from '../../../dht/client.ts'
 import { isInternalPath } from '../../../node/files/internal-paths.ts'
-import { nameCollision, type KeyOf } from '../../../node/files/local-names.ts'
+import { nameCollision, type KeyOf } from '../../../node/files/local/local-names.ts'
 import { isInMeshDirectory } from '../../../node/files/mesh-secrets.ts'
 import type { Listing } from './sync-plan.ts'
 

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { z } from 'zod'
-import { asDate, isTemporalTime } from '../../../base/temporal.ts'
+import { asDate, isTemporalTime } from '../../../base/values/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { maxOf } from '../../../base/arrays.ts'
 import { truncate } from '../../../base/printable.ts'
-import { isTemporal } from '../../../base/temporal.ts'
+import { isTemporal } from '../../../base/values/temporal.ts'
 import { counted } from '../../../base/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { element, NO_FORMULAS, remark, type Markup } from './markup.ts'

@@ -20,7 +20,7 @@ import {
   type TreeNode,
 } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
-import { alreadyExists, isADirectory, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, isADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { joinNames } from '../../paths.ts'
 
 const MODE_MAX = 0o7777

@@ -1,5 +1,5 @@
 import { asFileId, type FileId } from '../../../base/index.ts'
-import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/paths/output-layout.ts'
 import { REPLICATION } from '../../config.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
 import {
@@ -10,7 +10,7 @@ import {
   type Apply,
   type CommandContext,
 } from './command-context.ts'
-import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, notADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota, type Growth } from '../tree/quotas.ts'

@@ -11,7 +11,7 @@ import { ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { pruneTrash, rm } from './removals.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
-import { alreadyExists, isADirectory, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, isADirectory, notADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { invalidPath, joinNames, TRASH_NAME } from '../../paths.ts'
 
 export const mv: Apply<'mv'> = (context, command) => {

@@ -3,7 +3,7 @@ import { mutablePath, creatablePath, type Apply, type CommandContext } from './c
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { sumsOf } from '../tree/nodes.ts'
-import { alreadyExists, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, notFound } from '../../../base/paths/path-errors.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes, TRASH_NAME } from '../../paths.ts'
 import { trashNames } from '../tree/trash.ts'
 

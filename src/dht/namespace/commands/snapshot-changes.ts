@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/index.ts'
 import { mutablePath, type Apply, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
-import { alreadyExists, notFound } from '../../../base/path-errors.ts'
+import { alreadyExists, notFound } from '../../../base/paths/path-errors.ts'
 import { counted } from '../../../base/units.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'

@@ -1,5 +1,5 @@
 import { ShoalError, type FileId } from '../../../base/index.ts'
-import { FileNames, SAVED_FILES_MAX, savedTwice, tooManyFiles } from '../../../base/output-layout.ts'
+import { FileNames, SAVED_FILES_MAX, savedTwice, tooManyFiles } from '../../../base/paths/output-layout.ts'
 import { FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 import {
@@ -13,7 +13,7 @@ import {
 import { leaseMsOf, checkLeaseLimit } from './leases.ts'
 import { attemptDirectory, type CommandOf, type StagedFile } from '../namespace-commands.ts'
 import { newWrite, type OpenWrite } from '../tree/namespace-state.ts'
-import { notADirectory } from '../../../base/path-errors.ts'
+import { notADirectory } from '../../../base/paths/path-errors.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'

@@ -1,6 +1,6 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
-import { SUCCESS_NAME } from '../../../base/output-layout.ts'
-import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { SUCCESS_NAME } from '../../../base/paths/output-layout.ts'
+import { alreadyExists, notADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 import type { CommandOf } from '../namespace-commands.ts'
 import { ancestors, type DirectoryNode } from '../tree/nodes.ts'

@@ -1,6 +1,6 @@
 import { type DirectoryNode, type TreeNode } from './nodes.ts'
 import type { NamespaceState } from './namespace-state.ts'
-import { notADirectory, notFound } from '../../../base/path-errors.ts'
+import { notADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 import { SNAPSHOT_NAME } from './snapshots.ts'
 

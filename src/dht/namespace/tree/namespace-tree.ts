@@ -1,5 +1,5 @@
 import { invariant } from '../../../base/index.ts'
-import { notADirectory, notFound } from '../../../base/path-errors.ts'
+import { notADirectory, notFound } from '../../../base/paths/path-errors.ts'
 import { addSums, newDirectory, sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
 import { SortedNameCache } from './sorted-name-cache.ts'
 import { invalidPath, joinNames, pathNames } from '../../paths.ts'

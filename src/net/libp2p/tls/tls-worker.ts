@@ -2,7 +2,7 @@
 import { Socket } from 'node:net'
 import type { MessagePort } from 'node:worker_threads'
 import { serveChannels } from '../../../base/process/helper-worker.ts'
-import { markSingleWrite, writeAndFree } from '../../../base/single-write.ts'
+import { markSingleWrite, writeAndFree } from '../../../base/transport/single-write.ts'
 import { readRecords } from '../../rpc/tls-records.ts'
 import { PortStream } from './port-stream.ts'
 import { startTls, type TlsHandover } from './start-tls.ts'

@@ -1,5 +1,5 @@
 import { fromWire, toWire } from '../../../base/index.ts'
-import { unmarkSingleWrite } from '../../../base/single-write.ts'
+import { unmarkSingleWrite } from '../../../base/transport/single-write.ts'
 import { InboundBody } from './inbound-body.ts'
 
 export interface PipedBodyOptions {

@@ -20,8 +20,14 @@ import {
   type TaskId,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
-import { framed, CacheFiles, unframed } from '../worker/cache-files.ts'
-import { bytesIn, cacheKey, keyIn, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
+import { framed, CacheFiles, unframed } from '../worker/storage/cache-files.ts'
+import {
+  bytesIn,
+  cacheKey,
+  keyIn,
+  PartitionCache,
+  type CachedPartition,
+} from '../worker/storage/partition-cache.ts'
 
 export interface CacheManagerParts {
   transport: Transport

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { adaptiveTimeout } from '../../../base/index.ts'
 import { MessagePipe } from '../worker/message-pipe.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { CachedPartition } from '../worker/storage/partition-cache.ts'
 import {
   WATCHDOG,
   watchdogMessage,

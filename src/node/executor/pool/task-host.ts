@@ -8,7 +8,7 @@ import type {
   TaskOutcome,
 } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { CachedPartition } from '../worker/storage/partition-cache.ts'
 import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 
 /** One run of a task on this peer. A retry is a new object. */

@@ -6,7 +6,7 @@ import {
   markEnding,
   terminateGuarded,
 } from '../../../base/process/termination-guard.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { CachedPartition } from '../worker/storage/partition-cache.ts'
 import { takeUnreported } from '../worker/task-console.ts'
 import { closeBatch, guardCell, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
 import type { FromWorker, CacheLocation, ThreadSettings, ToWorker } from '../worker/worker-protocol.ts'

@@ -3,7 +3,7 @@ import type { CacheKey, CallRecord, TaskOutcome } from '../../../rdd/index.ts'
 import { readCallFile } from '../calls-in-flight.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
 import type { AssignedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
-import { keyIn, type CachedPartition } from '../worker/partition-cache.ts'
+import { keyIn, type CachedPartition } from '../worker/storage/partition-cache.ts'
 import { batchAfter } from '../worker/worker-cells.ts'
 import {
   callFileOf,

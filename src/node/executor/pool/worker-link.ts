@@ -1,5 +1,5 @@
 import type { CacheLocation, FromWorker, ToWorker } from '../worker/worker-protocol.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { CachedPartition } from '../worker/storage/partition-cache.ts'
 
 export interface WorkerEnd {
   /** How many tasks of its last batch had started, if known. */

@@ -15,7 +15,7 @@ import { EXECUTOR } from '../../config.ts'
 import type { PoolEffect, PoolEvent } from './pool-types.ts'
 import { PoolMachine } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
-import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { CachedPartition } from '../worker/storage/partition-cache.ts'
 import { TaskCounters } from './task-counters.ts'
 
 /** How long a worker goes on with its batch while another program waits. A batch of tiny tasks ends sooner. */

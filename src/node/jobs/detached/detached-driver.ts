@@ -10,7 +10,7 @@ import {
   type StallTimeout,
   type WireError,
 } from '../../../base/index.ts'
-import { decodeThrown, encodeThrown } from '../../../base/thrown-value.ts'
+import { decodeThrown, encodeThrown } from '../../../base/values/thrown-value.ts'
 import {
   DETACHED_ROOT,
   detachedDirectory,

@@ -1,5 +1,5 @@
 import type { AbortOptions, asFileId, Logger, WireError } from '../../../base/index.ts'
-import type { OutputMerge } from '../../../base/output-layout.ts'
+import type { OutputMerge } from '../../../base/paths/output-layout.ts'
 import type { FileStatus } from '../../../dht/index.ts'
 import type { JobRecord, JobsCommand, JobsResult } from '../../../rdd/index.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'

@@ -1,6 +1,6 @@
 import { basename, isAbsolute } from 'node:path'
 import { hasCode, withFailover, type AbortOptions } from '../../../base/index.ts'
-import { portablePath, slashed } from '../../../base/machine-paths.ts'
+import { portablePath, slashed } from '../../../base/paths/machine-paths.ts'
 import {
   checkedRuntimeEnv,
   checkProgram,

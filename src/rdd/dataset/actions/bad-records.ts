@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { ancestry, parentsOf, type Lineage } from '../../lineage/lineage.ts'
-import type { JobLabels } from '../../plan/job-runner.ts'
+import type { JobLabels } from '../../plan/ports/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { BadRecords } from '../../shared/drop-ledger.ts'
 import { EXAMPLES_MAX } from '../../shared/drop-report.ts'

@@ -24,9 +24,9 @@ import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
 import { countBeforeDetaching } from './bad-records.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from '../run.ts'
-import { sampleColumns } from '../inferred-columns.ts'
-import { fittedToFolders } from '../appending.ts'
-import { checkOutput, modeOf, type OutputOptions } from '../saving.ts'
+import { sampleColumns } from '../columns/inferred-columns.ts'
+import { fittedToFolders } from '../saving/appending.ts'
+import { checkOutput, modeOf, type OutputOptions } from '../saving/saving.ts'
 
 /** The detached counterparts of `run` and `save`: the mesh completes the job without the client. */
 
@@ -78,7 +78,7 @@ export async function detachSaving(
   const start = async (rows: Dataset, given: Sink): Promise<DetachedJob<void>> => {
     const chosen = await fittedToFolders(dataset.environment.files, path, given, { mode, signal })
     if (!isRemotePath(path)) return submit(rows, options, path, chosen, output, replication)
-    const { detachedS3Save } = await import('../s3-saving.ts')
+    const { detachedS3Save } = await import('../saving/s3-saving.ts')
     return withoutFiles(await detachedS3Save(rows.lineage, { path, mode, sink: chosen }, { signal }))
   }
   if (inferred === undefined) return start(dataset, sink)

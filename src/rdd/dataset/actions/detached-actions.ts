@@ -18,8 +18,8 @@ import type { Dataset, Elements, Pair } from '../dataset.ts'
 import { detach, detachSaving, type Detaching } from './detach.ts'
 import { DETACHED_OPTIONS } from '../option-names.ts'
 import * as results from './result-actions.ts'
-import { firstFileTypes, withRowTypes } from '../row-types.ts'
-import type { FileContent, OutputOptions } from '../saving.ts'
+import { firstFileTypes, withRowTypes } from '../columns/row-types.ts'
+import type { FileContent, OutputOptions } from '../saving/saving.ts'
 
 /**
  * The actions that run without a client, from {@link RDD.detached}. Each resolves to a {@link DetachedJob} once the

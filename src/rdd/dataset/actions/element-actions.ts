@@ -16,7 +16,7 @@ import { derived, type Dataset, type Pair } from '../dataset.ts'
 import type { LabelledPlan } from '../job-groups.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { empty, frozen, partialRows, run, sketch, type ActionOptions, type ResultAction } from '../run.ts'
-import { cacheForUserCode } from '../temporary-cache.ts'
+import { cacheForUserCode } from '../caching/temporary-cache.ts'
 
 /** Actions on elements of any kind. Those that can be detached, too, are in result-actions.ts. */
 

@@ -1,6 +1,6 @@
 import { partials, resultPartitions } from '../../lineage/requester.ts'
 import { OVERSIZED_FILE } from '../../plan/fragment.ts'
-import type { RunOptions } from '../../plan/job-runner.ts'
+import type { RunOptions } from '../../plan/ports/job-runner.ts'
 import type { Dataset } from '../dataset.ts'
 import type { LabelledPlan } from '../job-groups.ts'
 import { frozen, type ActionOptions } from '../run.ts'

@@ -2,7 +2,7 @@ import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { CsvOptions } from '../../io/formats/csv/csv-options.ts'
 import { csvDelimiter } from '../../io/formats/csv/csv-files.ts'
 import { requesterInput } from '../../io/formats/file-input.ts'
-import type { FileResolver } from '../../plan/job-runner.ts'
+import type { FileResolver } from '../../plan/ports/job-runner.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 
 /** The number of files to sniff. The others usually agree. */

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import * as plans from '../../plan/explain.ts'
-import type { CacheReport } from '../../plan/job-runner.ts'
+import type { CacheReport } from '../../plan/ports/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Dataset } from '../dataset.ts'
 import { sketch, type ActionOptions } from '../run.ts'

@@ -1,7 +1,7 @@
 import { encodeRows } from '../../../rows/index.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { builtin } from '../../lineage/lineage.ts'
-import type { JobLabels } from '../../plan/job-runner.ts'
+import type { JobLabels } from '../../plan/ports/job-runner.ts'
 import { isNumber, mergeExtremes, type Bound, type Extremes } from '../../../rows/values/histogram.ts'
 import { numberOf } from '../../../rows/values/number-of.ts'
 import { mergeSums, sumAsNumber, type NumberSum } from '../../../rows/values/number-sum.ts'
@@ -9,7 +9,7 @@ import { compareValues } from '../../../rows/values/ordering.ts'
 import { StatCounter, type Stats, type StatSummary } from '../../../rows/values/stat-counter.ts'
 import type { Dataset } from '../dataset.ts'
 import { empty, run, type ActionOptions, type ResultAction } from '../run.ts'
-import { cacheForUserCode } from '../temporary-cache.ts'
+import { cacheForUserCode } from '../caching/temporary-cache.ts'
 
 /** Actions on numbers. */
 

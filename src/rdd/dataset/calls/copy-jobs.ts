@@ -2,8 +2,8 @@ import { hasCode } from '../../../base/errors.ts'
 import { setBounded } from '../../../base/maps.ts'
 import { raceAbort } from '../../../base/time/deadline.ts'
 import { resultPartitions } from '../../lineage/requester.ts'
-import { operatorAt, storedBy } from '../../plan/calls.ts'
-import type { PartialResult, RunOptions } from '../../plan/job-runner.ts'
+import { operatorAt, storedBy } from '../../plan/graph/calls.ts'
+import type { PartialResult, RunOptions } from '../../plan/ports/job-runner.ts'
 import type { NodeId, Plan, PlanNode } from '../../plan/plan.ts'
 
 type Run = (plan: Plan) => AsyncIterable<PartialResult>

@@ -1,5 +1,5 @@
 import { resultPartitions } from '../../lineage/requester.ts'
-import { narrowInputs } from '../../plan/plan-graph.ts'
+import { narrowInputs } from '../../plan/graph/plan-graph.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 
 /** What a job computes of one node. */

@@ -1,6 +1,6 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { copyRow, decodeRows, RowEncoder } from '../../../rows/index.ts'
-import type { RowUse } from '../../plan/calls.ts'
+import type { RowUse } from '../../plan/graph/calls.ts'
 import type { BuiltinFactory, StreamFunction } from '../../task/stream-step.ts'
 import { CopyCheck, type Obstacle } from '../calls/copy-check.ts'
 

@@ -1,4 +1,4 @@
-import { asDate, isTemporal, isTemporalTime } from '../../../base/temporal.ts'
+import { asDate, isTemporal, isTemporalTime } from '../../../base/values/temporal.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { truncate } from '../../../base/printable.ts'
 import type { ResultGroup, ResultSummary, Strays } from '../../plan/result-rules.ts'

@@ -9,7 +9,7 @@ import { addToSum } from '../../../rows/values/number-sum.ts'
 import { StatCounter } from '../../../rows/values/stat-counter.ts'
 import { keyEquals } from '../../../rows/values/key-equality.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
-import { callEach } from '../concurrent-calls.ts'
+import { callEach } from '../calls/concurrent-calls.ts'
 import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** The result of `sampleKeys` for one partition: its number of pairs, and a sample of their keys. */

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { invariant, ShoalError } from '../../../base/errors.ts'
 import { cacheVersion } from '../../plan/cache-version.ts'
-import type { PartitionOf } from '../../plan/plan-graph.ts'
+import type { PartitionOf } from '../../plan/graph/plan-graph.ts'
 import type { PlanNode } from '../../plan/plan.ts'
 import { MEMORY_LEVEL } from '../../plan/storage-level.ts'
 import { cachedBlockId, cachedSource, type CacheKey } from '../../plan/task.ts'

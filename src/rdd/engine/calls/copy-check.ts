@@ -1,8 +1,8 @@
 import { types } from 'node:util'
-import { isTemporal } from '../../../base/temporal.ts'
+import { isTemporal } from '../../../base/values/temporal.ts'
 import { isCaptured, isNativeText, textOf } from '../../../closure/index.ts'
 import { allExtraNames, classOf, decodeRows, encodeRows, LISTED_LENGTH_MAX } from '../../../rows/index.ts'
-import type { RowUse } from '../../plan/calls.ts'
+import type { RowUse } from '../../plan/graph/calls.ts'
 
 /** Encoding and decoding are recursive, and the stack holds about three times as many levels. */
 const DEPTH_MAX = 1_000

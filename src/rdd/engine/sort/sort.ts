@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { remainderOf } from '../../../base/date-remainder.ts'
-import { isTemporal, temporalKey } from '../../../base/temporal.ts'
+import { remainderOf } from '../../../base/values/date-remainder.ts'
+import { isTemporal, temporalKey } from '../../../base/values/temporal.ts'
 import { ENGINE } from '../../task/config.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { radixSort, sortTies } from './radix-sort.ts'

@@ -1,4 +1,4 @@
-import { isTemporal } from '../../../base/temporal.ts'
+import { isTemporal } from '../../../base/values/temporal.ts'
 import { classOf } from '../../../rows/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
 import { pairsBlock, type Block } from '../../task/blocks/block.ts'

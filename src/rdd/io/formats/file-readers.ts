@@ -9,7 +9,7 @@ import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
 import { parquetReader } from './parquet/parquet-reader.ts'
 import type { ParquetOptions } from './parquet/parquet-options.ts'
-import type { TableRows } from './parquet/table-rows.ts'
+import type { TableRows } from './parquet/delta/table-rows.ts'
 import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** The builtins that a plan's `files` node names as its `read`. Each reads one range of a file (file-input.ts). */

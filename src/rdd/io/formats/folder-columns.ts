@@ -1,7 +1,7 @@
-import { remainderOf } from '../../../base/date-remainder.ts'
-import { asDate, isTemporal, isTemporalTime, temporalType } from '../../../base/temporal.ts'
+import { remainderOf } from '../../../base/values/date-remainder.ts'
+import { asDate, isTemporal, isTemporalTime, temporalType } from '../../../base/values/temporal.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
+import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/paths/output-layout.ts'
 import { truncate } from '../../../base/printable.ts'
 import { numberText } from './json-text.ts'
 

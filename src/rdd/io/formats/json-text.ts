@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { exactIsoText, remainderOf } from '../../../base/date-remainder.ts'
+import { exactIsoText, remainderOf } from '../../../base/values/date-remainder.ts'
 
 /** Bounds nesting, so that a cycle cannot overflow the stack. */
 const DEPTH_MAX = 1_000

@@ -1,6 +1,6 @@
-import { copyDate } from '../../../base/date-remainder.ts'
+import { copyDate } from '../../../base/values/date-remainder.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { isTemporalTime } from '../../../base/temporal.ts'
+import { isTemporalTime } from '../../../base/values/temporal.ts'
 import type { StreamContext } from '../../task/stream-step.ts'
 import { jsonText, textOf } from './json-text.ts'
 

@@ -1,6 +1,6 @@
 import { pushAll } from '../../../base/arrays.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { FileNames } from '../../../base/output-layout.ts'
+import { FileNames } from '../../../base/paths/output-layout.ts'
 import { encodeRows } from '../../../rows/index.ts'
 import { partName } from '../../plan/detached-job.ts'
 import {

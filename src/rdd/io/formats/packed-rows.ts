@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { isTemporalTime } from '../../../base/temporal.ts'
+import { isTemporalTime } from '../../../base/values/temporal.ts'
 import { decodeRows, RowEncoder } from '../../../rows/index.ts'
 import { declaresNested } from '../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'

@@ -1,4 +1,4 @@
-import { unescapeFolder } from '../../../base/output-layout.ts'
+import { unescapeFolder } from '../../../base/paths/output-layout.ts'
 
 /**
  * The partition columns of a directory whose folders spell whole numbers as `year=2025.0`, as Spark does for a DOUBLE and

@@ -6,7 +6,7 @@ import type {
   ListOptions,
   ResolveOptions,
   SmallReadOptions,
-} from '../../plan/job-runner.ts'
+} from '../../plan/ports/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import { isRemotePath } from '../../plan/remote-access.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type SaveTarget,
 } from '../../plan/tables/table-outputs.ts'
 import type { RemoteResolver } from './remote-resolver.ts'
-import type { SkipOptions } from '../../../base/hidden-files.ts'
+import type { SkipOptions } from '../../../base/paths/hidden-files.ts'
 
 /**
  * The file resolver of every context. It passes `s3://` and web paths to a `RemoteResolver`, and all others to the

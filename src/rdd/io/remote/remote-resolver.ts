@@ -4,7 +4,7 @@ import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { isUnsplittable } from '../../../base/content/text-bytes.ts'
 import { sizeOf, type FoundFile } from '../../plan/inputs/file-layout.ts'
-import type { FileResolver, ListOptions } from '../../plan/job-runner.ts'
+import type { FileResolver, ListOptions } from '../../plan/ports/job-runner.ts'
 import { blocksOfPlan } from '../../plan/inputs/partition-inputs.ts'
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import {
@@ -24,7 +24,7 @@ import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
 import { matchesOf, namesInS3, visible } from './s3-matches.ts'
 import { openWebFile } from './web-source.ts'
-import type { SkipOptions } from '../../../base/hidden-files.ts'
+import type { SkipOptions } from '../../../base/paths/hidden-files.ts'
 
 const NEWLINE = 0x0a
 

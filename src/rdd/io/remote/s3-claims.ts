@@ -1,4 +1,4 @@
-import { SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { SUCCESS_NAME } from '../../../base/paths/output-layout.ts'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { REMOTE } from './config.ts'
 import { remoteFailure } from './requests.ts'

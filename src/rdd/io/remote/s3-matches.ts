@@ -1,7 +1,13 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { isPattern, nameMatcher, expandBraces, refuseAmbiguous, unescapeGlob } from '../../../base/glob.ts'
-import { skips, wildcardNames, type SkipOptions } from '../../../base/hidden-files.ts'
-import type { ListOptions } from '../../plan/job-runner.ts'
+import {
+  isPattern,
+  nameMatcher,
+  expandBraces,
+  refuseAmbiguous,
+  unescapeGlob,
+} from '../../../base/paths/glob.ts'
+import { skips, wildcardNames, type SkipOptions } from '../../../base/paths/hidden-files.ts'
+import type { ListOptions } from '../../plan/ports/job-runner.ts'
 import { REMOTE } from './config.ts'
 import { isRefusal, mapRequests } from './requests.ts'
 import { bucketOf, tooMany, type Bucket, type S3Object } from './s3-bucket.ts'

@@ -3,7 +3,7 @@ import { counted } from '../../../base/units.ts'
 import type { RowCondition } from '../../../closure/index.ts'
 import { rowSelection, selectedPaths, type FieldSelection } from '../../../rows/selection.ts'
 import type { PlanNode } from '../plan.ts'
-import { cut } from '../query-trace.ts'
+import { cut } from '../traces/query-trace.ts'
 import { decodeCondition } from './planned-condition.ts'
 
 const FIELDS_MAX = 8

@@ -1,5 +1,5 @@
 import { pushAll } from '../../../base/arrays.ts'
-import { narrowAncestry } from '../plan-graph.ts'
+import { narrowAncestry } from '../graph/plan-graph.ts'
 import { blocksRead, blocksWithin } from './file-layout.ts'
 import { ofPart } from '../fragment.ts'
 import type { NodeId, Plan, StoredFile } from '../plan.ts'

@@ -1,5 +1,5 @@
 import { ofPart, type InputSource } from '../fragment.ts'
-import type { PartitionOf } from '../plan-graph.ts'
+import type { PartitionOf } from '../graph/plan-graph.ts'
 import type { NodeId, Plan } from '../plan.ts'
 
 type ExchangeSource = Extract<InputSource, { kind: 'exchange' }>

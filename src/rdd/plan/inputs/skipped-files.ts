@@ -1,4 +1,4 @@
-import type { SkipOptions } from '../../../base/hidden-files.ts'
+import type { SkipOptions } from '../../../base/paths/hidden-files.ts'
 
 const NAMED_MAX = 5
 const READ_ADVICE = `add their paths, or a pattern such as 'DIRECTORY/_*', to an array of paths`

@@ -1,5 +1,5 @@
 import { JOBS } from '../../config.ts'
-import { checkPartitions } from '../partition-limit.ts'
+import { checkPartitions } from '../graph/partition-limit.ts'
 import type { StoredBlock, TextSplit } from '../plan.ts'
 
 export interface TextBlock {

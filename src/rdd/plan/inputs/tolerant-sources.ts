@@ -1,5 +1,5 @@
 import type { SourceRange } from '../../shared/drop-ledger.ts'
-import { narrowInputs } from '../plan-graph.ts'
+import { narrowInputs } from '../graph/plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from '../plan.ts'
 import { piecesOf } from './text-splits.ts'
 

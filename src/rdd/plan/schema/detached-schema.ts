@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { outputMerge } from '../../../base/output-merge-schema.ts'
+import { outputMerge } from '../../../base/paths/output-merge-schema.ts'
 import { DETACHED, JOBS } from '../../config.ts'
 import { SUFFIX_MAX } from './fields.ts'
 

@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../job-runner.ts'
+import type { FileResolver } from '../ports/job-runner.ts'
 
 /** Recognizes tables that store data files beside metadata which says which of their rows are current. */
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import { isPattern, unescapeGlob } from '../../../base/glob.ts'
-import { unescapeFolder } from '../../../base/output-layout.ts'
+import { isPattern, unescapeGlob } from '../../../base/paths/glob.ts'
+import { unescapeFolder } from '../../../base/paths/output-layout.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import {

@@ -1,9 +1,9 @@
 import { posix } from 'node:path'
 import { ShoalError } from '../../../base/errors.ts'
-import { cannotAppend, type SaveMode } from '../../../base/output-layout.ts'
+import { cannotAppend, type SaveMode } from '../../../base/paths/output-layout.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { StoreEntry } from '../file-store.ts'
+import type { StoreEntry } from '../ports/file-store.ts'
 import {
   describeTable,
   directoriesAbove,

@@ -1,5 +1,5 @@
-import { dateWithRemainder } from '../../../base/date-remainder.ts'
-import { decodeTemporal } from '../../../base/temporal.ts'
+import { dateWithRemainder } from '../../../base/values/date-remainder.ts'
+import { decodeTemporal } from '../../../base/values/temporal.ts'
 import type { BatchReader } from '../batch-reader.ts'
 import { malformed } from '../batch-format.ts'
 import { rowPrototype } from '../declared-classes.ts'

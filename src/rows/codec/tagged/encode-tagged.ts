@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { remainderOf } from '../../../base/date-remainder.ts'
-import { encodeTemporal, isTemporal } from '../../../base/temporal.ts'
+import { remainderOf } from '../../../base/values/date-remainder.ts'
+import { encodeTemporal, isTemporal } from '../../../base/values/temporal.ts'
 import { EXTENDED_VERSION, TEMPORAL_VERSION, VERSION } from '../batch-format.ts'
 import type { ByteWriter } from '../byte-writer.ts'
 import { CycleWriter, SharingWriter } from './cycle-writer.ts'

@@ -9,7 +9,7 @@ import {
   type SourceColumn,
   type SourceTypes,
 } from '../../delta/log/source-types.ts'
-import { Binder } from '../../parser/binder.ts'
+import { Binder } from '../../parser/binding/binder.ts'
 import { readStatement } from '../../parser/statement.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import { View } from '../../sources/catalog/views.ts'

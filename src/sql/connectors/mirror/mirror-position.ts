@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { z } from 'zod'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { actionsOf, type Action } from '../../delta/log/actions.ts'
 import { commitInfoOf } from '../../delta/log/history.ts'
 import { commitName, LOG_FOLDER } from '../../delta/log/log-files.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import type { Add, Txn } from '../log/actions.ts'
 import { decodedPath, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'

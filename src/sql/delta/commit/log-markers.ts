@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { fallingBackTo } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { LOG_FOLDER } from '../log/log-files.ts'
 import { inBatches } from '../log/table-files.ts'
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { LOG_FOLDER } from '../log/log-files.ts'
 import { namesInLog, removeFromLog } from './log-markers.ts'
 import { nextTicket, RESERVATION_PREFIX, ticketOf, TurnMachine } from './turn.machine.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ignoring } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { actionsOf } from './actions.ts'
 import { commitInfoOf } from './history.ts'
 import { commitName, LOG_FOLDER } from './log-files.ts'

@@ -1,4 +1,4 @@
-import { bodyOf } from '../../../base/body.ts'
+import { bodyOf } from '../../../base/transport/body.ts'
 import { requesterInput } from '../../../rdd/io/formats/file-input.ts'
 import { parquetReader } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
 import type { StoredFile } from '../../../rdd/plan/stored-file.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { actionsOf, type Action } from './actions.ts'
 import { commitName, listingOf, LOG_FOLDER } from './log-files.ts'
 import { contentsOf, filesBelow, isMissing } from './table-files.ts'

@@ -3,9 +3,9 @@ import { pushAll } from '../../../base/arrays.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
-import { escapeGlob } from '../../../base/glob.ts'
+import { escapeGlob } from '../../../base/paths/glob.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 
 /** Reads a table's files in the mesh, locally or in S3. Names are never globbed: each resolves to exactly one file. */
 

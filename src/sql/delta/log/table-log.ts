@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { actionsOf, type Action } from './actions.ts'
 import { checkpointActions } from './checkpoint.ts'
 import {

@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { actionsOf, type Add } from '../log/actions.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
 import { decodedPath, LogReplay, type Snapshot } from '../log/snapshot.ts'

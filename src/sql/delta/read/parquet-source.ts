@@ -1,9 +1,9 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { orUndefined } from '../../../base/fallbacks.ts'
-import { escapeGlob } from '../../../base/glob.ts'
+import { escapeGlob } from '../../../base/paths/glob.ts'
 import type { TypeSource } from '../../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
-import { typesOfFiles } from '../../../rdd/dataset/row-types.ts'
+import { typesOfFiles } from '../../../rdd/dataset/columns/row-types.ts'
 import { sketch } from '../../../rdd/dataset/run.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-options.ts'
@@ -12,7 +12,7 @@ import {
   type TableColumn,
   type TableRows,
   type ValueShape,
-} from '../../../rdd/io/formats/parquet/table-rows.ts'
+} from '../../../rdd/io/formats/parquet/delta/table-rows.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { JobLabels } from '../../../rdd/plan/job-runner.ts'
+import type { JobLabels } from '../../../rdd/plan/ports/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
 /** A source keeps its version of a table, which surprises a program that has written to the table since. */

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { isMissing } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'

@@ -13,7 +13,7 @@ import {
   type FileValue,
   type PassedValue,
   type RowOrigins,
-} from '../../duckdb/file-values.ts'
+} from '../../duckdb/values/file-values.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { fieldNamed, holdsText, type DeltaType, type Field } from '../log/schema.ts'
 

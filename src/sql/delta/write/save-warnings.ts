@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import type { Txn } from '../log/actions.ts'
 import { ancestry } from '../log/ancestry.ts'
 import type { Snapshot } from '../log/snapshot.ts'

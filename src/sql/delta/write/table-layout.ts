@@ -1,4 +1,4 @@
-import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
+import { PARTITION_COLUMNS_MAX } from '../../../base/paths/output-layout.ts'
 import { counted } from '../../../base/units.ts'
 import { isInstant, VARCHAR, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
@@ -16,7 +16,7 @@ import {
   type Field,
 } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { atUtc, holdsDates, withNestedZones } from '../../duckdb/instants.ts'
+import { atUtc, holdsDates, withNestedZones } from '../../duckdb/values/instants.ts'
 import { DECLARED_TYPE, mergedField, schemaFor, typesIn } from './table-schema.ts'
 import { checkedCast, type CastOptions } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'

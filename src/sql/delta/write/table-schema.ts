@@ -5,7 +5,7 @@ import { deltaName } from '../../../rows/types/delta-types.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { fieldNamed, type DeltaType, type Field } from '../log/schema.ts'
-import { withNestedZones } from '../../duckdb/instants.ts'
+import { withNestedZones } from '../../duckdb/values/instants.ts'
 
 /** Derives and extends the schema of a Delta table from the columns that are written to it. */
 

@@ -4,7 +4,7 @@ import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import type { Add } from '../log/actions.ts'
 import { fieldNamed, holdsText, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
@@ -28,7 +28,7 @@ import { Transaction, type TableRows, type WriteContext } from './transaction.ts
 import { checkTyped, hasUntypedColumns, mayBeNull, withWidening, type Widener } from './wider-types.ts'
 import type { CommitStamp, WriteTxn } from './write-txn.ts'
 import { checkWritable } from './writer-features.ts'
-import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
+import type { SavedTable, TableMode } from '../../../rdd/dataset/saving/table-sink.ts'
 import { unitedWithText } from './file-text.ts'
 
 /** Writes rows to a Delta table: checks, the job, and the commit. */

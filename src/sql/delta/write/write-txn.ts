@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { TableSaveOptions } from '../../../rdd/dataset/table-sink.ts'
+import type { TableSaveOptions } from '../../../rdd/dataset/saving/table-sink.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import type { Txn } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'

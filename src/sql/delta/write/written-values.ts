@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { requesterInput } from '../../../rdd/io/formats/file-input.ts'
 import { ParquetFooter } from '../../../rdd/io/formats/parquet/footer/parquet-footer.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import type { Add } from '../log/actions.ts'
 import type { Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { isDay } from '../../duckdb/instants.ts'
+import { isDay } from '../../duckdb/values/instants.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnNode, replacing, type CallNode, type ExpressionNode } from '../compiler/expression-tree.ts'
 import type { NamedNodes, UnaryOperation } from '../compiler/step.ts'

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import type { TemporalTime } from '../../../base/temporal.ts'
+import type { TemporalTime } from '../../../base/values/temporal.ts'
 import { checkArgumentCounts } from '../../../rdd/argument-counts.ts'
 import { parseDeclaredType } from '../../../rows/types/declared-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'

@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util'
-import { exactIsoText } from '../../../base/date-remainder.ts'
-import { atUtc, isDay } from '../../duckdb/instants.ts'
+import { exactIsoText } from '../../../base/values/date-remainder.ts'
+import { atUtc, isDay } from '../../duckdb/values/instants.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { columnNode, type ExpressionNode } from '../compiler/expression-tree.ts'

@@ -1,4 +1,4 @@
-import type { TemporalTime, TemporalValue } from '../../../base/temporal.ts'
+import type { TemporalTime, TemporalValue } from '../../../base/values/temporal.ts'
 import type { Vector } from '../../duckdb/parameters.ts'
 
 /** The types of the operands and results of column expressions. */

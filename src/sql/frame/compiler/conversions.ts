@@ -16,7 +16,7 @@ import { newVariable, reusing } from '../tree/lambdas.ts'
 import { fieldShape, isDecimal, isDouble, isUntyped, itemShape, type Shape } from '../tree/shape.ts'
 import { applied, quotedText, sql, typeName, type Sql, type Term } from '../tree/sql.ts'
 import { FAILURE_MARK } from '../../duckdb/sql-errors.ts'
-import { POINT_ZERO } from '../../duckdb/value-text.ts'
+import { POINT_ZERO } from '../../duckdb/values/value-text.ts'
 
 /** The conversions of a DataFrame that differ from DuckDB's casts, which would change what a value means. */
 

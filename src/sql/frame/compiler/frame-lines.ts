@@ -1,5 +1,5 @@
 import { QUERIES } from '../../../rdd/config.ts'
-import { computedColumnOf, cut, type FrameLine } from '../../../rdd/plan/query-trace.ts'
+import { computedColumnOf, cut, type FrameLine } from '../../../rdd/plan/traces/query-trace.ts'
 import { callsIn } from './expression-tree.ts'
 import { readerCounts, sourceOf } from './step-graph.ts'
 import type { FrameStep } from './step.ts'

@@ -1,6 +1,6 @@
 import { DATE, decimalType, TIMESTAMPTZ, type DataType } from '../../../rows/types/data-type.ts'
 import { LOSSES } from '../../conversions/losses.ts'
-import { isDay } from '../../duckdb/instants.ts'
+import { isDay } from '../../duckdb/values/instants.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'

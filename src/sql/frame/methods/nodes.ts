@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util'
-import { copyDate } from '../../../base/date-remainder.ts'
-import { describeTemporal, isTemporal } from '../../../base/temporal.ts'
+import { copyDate } from '../../../base/values/date-remainder.ts'
+import { describeTemporal, isTemporal } from '../../../base/values/temporal.ts'
 import { DOUBLE, type DataType } from '../../../rows/types/data-type.ts'
 import type { SqlValue } from '../../duckdb/parameters.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'

@@ -1,7 +1,7 @@
 import type { DataType } from '../../../rows/types/data-type.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { isSign, tokensOf, type Token } from '../../parser/tokens.ts'
+import { isSign, tokensOf, type Token } from '../../parser/text/tokens.ts'
 import type { CallNode, ExpressionNode } from '../compiler/expression-tree.ts'
 import type { Select } from '../tree/query.ts'
 import { castShape } from '../tree/shape.ts'

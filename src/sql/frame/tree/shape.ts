@@ -1,4 +1,4 @@
-import { isTemporal, temporalType } from '../../../base/temporal.ts'
+import { isTemporal, temporalType } from '../../../base/values/temporal.ts'
 import {
   DECIMAL_DIGITS_MAX,
   isInstant,

@@ -15,7 +15,7 @@ import { resultOf } from '../../planner/subqueries/inner-queries.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-context.ts'
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { calledName, column, constant, groupedBy, select, star, table, typed } from '../../parser/nodes.ts'
 import {
   fromsIn,

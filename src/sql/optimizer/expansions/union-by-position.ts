@@ -10,7 +10,7 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { column, derivedTable, select } from '../../parser/nodes.ts'
 import type { Query, SetOperation } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'

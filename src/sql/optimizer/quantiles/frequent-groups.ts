@@ -17,7 +17,7 @@ import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction, expressionOf, unionAll } from '../trees.ts'
 import { GROUPS_MAX, isDecomposableExceptQuantiles, hasFewGroups, skewOfGroups } from './exact-quantiles.ts'
 import { resolveSelect } from '../resolve-select.ts'
-import { forTry } from '../../parser/for-try.ts'
+import { forTry } from '../../parser/rewrites/for-try.ts'
 
 export const frequentGroups: OptimizerRule = {
   name: 'frequent-groups',

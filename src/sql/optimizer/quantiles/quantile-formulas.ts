@@ -17,12 +17,12 @@ import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { argumentsOf, select } from '../../parser/nodes.ts'
 import type { Expression, From, FunctionCall } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expressionOf } from '../trees.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 export interface Quantile {
   /** The argument. NULL for rows that the FILTER drops. */

@@ -30,7 +30,7 @@ import type { RuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
 import { termsOf } from './push-random-down.ts'
 import { callsRandom, numberedByValues, ROW_NUMBER, seededValue } from './seeded-values.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 /**
  * Plans a SELECT with random calls over its output rows. The rest is planned as usual, and each task numbers its rows.

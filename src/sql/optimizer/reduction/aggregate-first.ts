@@ -39,7 +39,7 @@ import { conjunction, named } from '../trees.ts'
 import { isMovedWhole } from './moved-whole.ts'
 import { groupCostOf, isMergeable, PartialAggregates } from './partial-aggregates.ts'
 import { hasRepeatedKeys, rowsOf } from './row-estimates.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 interface EagerAggregation {
   grouped: TableOccurrence

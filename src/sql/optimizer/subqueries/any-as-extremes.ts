@@ -11,7 +11,7 @@
  */
 import { isNumeric, TIMESTAMP, type DataType } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
 import { expressionsIn, type Query } from '../../parser/tree.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'

@@ -12,7 +12,7 @@
  */
 import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { argumentsOf, functionCall, groupedBy, select, signature } from '../../parser/nodes.ts'
 import {

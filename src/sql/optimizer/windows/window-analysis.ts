@@ -23,7 +23,7 @@ import type { RuleContext, SelectRuleContext } from '../optimizer-rule.ts'
 import { stageSubtree } from '../staging.ts'
 import { named } from '../trees.ts'
 import type { ResolvedSelect } from '../resolve-select.ts'
-import { forTry } from '../../parser/for-try.ts'
+import { forTry } from '../../parser/rewrites/for-try.ts'
 
 /** Whether the tables are worth further steps that spread their rows over tasks. */
 export function hasLargeInput(context: SelectRuleContext): boolean {

@@ -20,7 +20,7 @@ import {
   readsOneTable,
 } from './window-analysis.ts'
 import { resolveSelect } from '../resolve-select.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 export const windowKeys: OptimizerRule = {
   name: 'window-keys',

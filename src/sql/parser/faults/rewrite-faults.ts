@@ -1,8 +1,8 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { FaultWith } from '../../duckdb/version/faults.ts'
-import type { Binder } from '../binder.ts'
+import type { Binder } from '../binding/binder.ts'
 import { argumentsOf, calledName, constantValue, nullLiteral, operation } from '../nodes.ts'
-import { pinChangingNames } from '../pinned-values.ts'
+import { pinChangingNames } from '../rewrites/pinned-values.ts'
 import { queriesIn, replaceNode, type Expression, type Query } from '../tree.ts'
 import { QueryBlock } from './query-block.ts'
 

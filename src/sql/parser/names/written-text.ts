@@ -1,4 +1,4 @@
-import { tokensOf, type Token } from '../tokens.ts'
+import { tokensOf, type Token } from '../text/tokens.ts'
 import type { Expression } from '../tree.ts'
 
 /** The tokens of a query, to look up what its tree does not say: `[1]` and `list_value(1)` are the same call. */

@@ -1,6 +1,6 @@
 import { constantValue } from '../nodes.ts'
 import { normalized } from '../normalized.ts'
-import { tokensOf } from '../tokens.ts'
+import { tokensOf } from '../text/tokens.ts'
 import { copied, expressionsIn, isExpression, walk, type Query } from '../tree.ts'
 import { isSlotValue, slotsOf, type SlotValue } from './slots.ts'
 

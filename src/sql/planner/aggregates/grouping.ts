@@ -4,7 +4,7 @@ import { ownExpressions, rewritten, type Expression, type Select } from '../../p
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { PlannerContext } from '../planner-context.ts'
 import { originOf, type Scope } from '../scope.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 /**
  * The grouping keys of a SELECT, with ordinals, aliases and ALL resolved to expressions over its FROM. In

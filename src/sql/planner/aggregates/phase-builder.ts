@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { resultsOf, type Functions } from '../../parser/functions.ts'
 import {
   argumentsOf,
@@ -28,7 +28,7 @@ import { isConstant, type Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
 import { PartialColumns } from './partial-columns.ts'
 import { DISTINCT_COUNT, knowsDistinctCount } from './sketches.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 type Formulas = ReadonlyMap<string | undefined, Expression>
 

@@ -1,5 +1,5 @@
 import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { union } from './folds.ts'
 
 /**

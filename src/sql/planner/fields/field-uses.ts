@@ -10,7 +10,7 @@ import {
 } from '../../parser/nodes.ts'
 import { isExpression, isFrom, isQuery, walk, type Expression, type Query } from '../../parser/tree.ts'
 import type { WholeRows } from './whole-rows.ts'
-import { isMethodCall } from '../../parser/method-calls.ts'
+import { isMethodCall } from '../../parser/rewrites/method-calls.ts'
 
 /** The step from a list to its elements. Other steps are the folded names of fields. */
 export const ELEMENTS = null

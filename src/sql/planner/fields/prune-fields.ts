@@ -1,7 +1,7 @@
 import { containsKind, isScalar, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType } from '../../../rows/types/duckdb-types.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { tablesIn, type Query } from '../../parser/tree.ts'
 import type { QueryCatalog } from '../planner-context.ts'
 import { ELEMENTS, FieldUses, type FieldPath, type Usage } from './field-uses.ts'

@@ -2,14 +2,14 @@ import type { DataType, TypedColumn } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { keyText, keyType } from '../steps/step.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { ownExpressions } from '../../parser/tree.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
 import { nameParts } from '../../parser/nodes.ts'
 import type { JoinLink } from '../query-analysis.ts'
 import { comparedType, typeOf } from './key-types.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
-import { forTry } from '../../parser/for-try.ts'
+import { forTry } from '../../parser/rewrites/for-try.ts'
 
 /**
  * Finds the keys by which the tables of a join can be shuffled together.

@@ -7,7 +7,7 @@ import {
 } from '../../../rows/types/data-type.ts'
 import { isSameType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { select, table } from '../../parser/nodes.ts'
 import { keyType } from '../steps/step.ts'
 import { isOrigin, type Term } from '../scope.ts'

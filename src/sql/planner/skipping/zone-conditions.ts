@@ -9,7 +9,7 @@ import {
 import { isSameType, parseSqlType, sqlName } from '../../../rows/types/duckdb-types.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { argumentsOf, bareName, calledName, constantValue, select, statedType } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'

@@ -1,4 +1,4 @@
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import type { Expression } from '../../parser/tree.ts'
 import type { InputSplit, StoredTable } from '../steps/relation.ts'
 import { leadingZones, type ScanLimit } from './leading-zones.ts'

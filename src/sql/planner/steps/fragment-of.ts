@@ -7,8 +7,8 @@ import type {
   QuerySettings,
   ScannedRange,
 } from '../../../rdd/plan/fragment.ts'
-import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
-import { calledIn } from '../../parser/tokens.ts'
+import type { TracedStep } from '../../../rdd/plan/traces/query-trace.ts'
+import { calledIn } from '../../parser/text/tokens.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type InputSplit } from './relation.ts'
 import { assertInvariants } from './step-invariants.ts'

@@ -1,4 +1,4 @@
-import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
+import type { TracedStep } from '../../../rdd/plan/traces/query-trace.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { readFractionOf, type Exchange, type InputSplit, type Relation } from './relation.ts'
 import {

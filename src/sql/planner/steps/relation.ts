@@ -13,7 +13,7 @@ import type {
   ValueCheck,
 } from '../../../rdd/plan/fragment.ts'
 import type { ColumnStatistics, FieldStatistics } from '../../../rdd/plan/inputs/may-match.ts'
-import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
+import type { TracedStep } from '../../../rdd/plan/traces/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
 
 /** The smallest unit that a task can read: a row group, a block of text, or a whole file. */

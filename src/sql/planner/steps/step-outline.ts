@@ -1,7 +1,7 @@
 import { hasCode } from '../../../base/index.ts'
 import { QUERIES } from '../../../rdd/config.ts'
-import { computedColumnOf, type ComputedColumn } from '../../../rdd/plan/query-trace.ts'
-import type { Binder } from '../../parser/binder.ts'
+import { computedColumnOf, type ComputedColumn } from '../../../rdd/plan/traces/query-trace.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import {
   expressionsIn,
   fromsIn,

@@ -2,7 +2,7 @@ import { BIGINT, type DataType, type TypedColumn } from '../../../rows/types/dat
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { ByPart, QueryTraits } from '../../../rdd/plan/fragment.ts'
-import type { ComputedColumn } from '../../../rdd/plan/query-trace.ts'
+import type { ComputedColumn } from '../../../rdd/plan/traces/query-trace.ts'
 import type { MapRange } from '../../../rdd/plan/task.ts'
 import type { Exchange, InputSplit, Relation, StoredTable } from './relation.ts'
 import type { StepProfile } from '../../../rdd/plan/schema/step-profile.ts'

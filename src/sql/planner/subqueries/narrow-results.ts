@@ -12,7 +12,7 @@
 import type { TypedColumn } from '../../../rows/types/data-type.ts'
 import { ignoreDuckError } from '../../duckdb/sql-errors.ts'
 import { nameList, noRows, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
-import type { Binder } from '../../parser/binder.ts'
+import type { Binder } from '../../parser/binding/binder.ts'
 import { table } from '../../parser/nodes.ts'
 import { ifDistributable } from '../../parser/not-distributable.ts'
 import {

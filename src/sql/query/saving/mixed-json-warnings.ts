@@ -1,6 +1,6 @@
 import { containsKind, containsType, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { withType } from '../../delta/write/file-text.ts'
-import { isMixedJson, type ColumnOrigins } from '../../duckdb/file-values.ts'
+import { isMixedJson, type ColumnOrigins } from '../../duckdb/values/file-values.ts'
 
 /** The warnings for a save as JSON, in which numbers and booleans that were read as text get quotes. */
 export function mixedJsonWarnings(columns: readonly TypedColumn[], { values }: ColumnOrigins): string[] {

@@ -23,7 +23,7 @@ import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/
 import type { FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { castOperand } from '../../conversions/time-casts.ts'
-import { atUtc, dayOf, withNestedZones } from '../../duckdb/instants.ts'
+import { atUtc, dayOf, withNestedZones } from '../../duckdb/values/instants.ts'
 import type { PointZeroFolders } from '../../../rdd/io/formats/point-zero-folders.ts'
 import { withIntervalsChecked } from './parquet-intervals.ts'
 import {

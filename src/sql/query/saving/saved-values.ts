@@ -11,9 +11,9 @@ import {
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, literalList } from '../../duckdb/sql-text.ts'
-import { instantText, numberText, withoutPointZero, zonedText } from '../../duckdb/value-text.ts'
-import { jsonText } from '../../duckdb/json-value.ts'
-import { zonedType, zonedValue } from '../../duckdb/instants.ts'
+import { instantText, numberText, withoutPointZero, zonedText } from '../../duckdb/values/value-text.ts'
+import { jsonText } from '../../duckdb/values/json-value.ts'
+import { zonedType, zonedValue } from '../../duckdb/values/instants.ts'
 
 /** How a query spells its values where no type is stored: in JSON lines, in CSV and in folder names. */
 

@@ -1,5 +1,5 @@
 import { isRemoteFile } from '../../../rdd/plan/remote-access.ts'
-import { mayGenerate } from '../../parser/generators.ts'
+import { mayGenerate } from '../../parser/traits/generators.ts'
 import type { Query } from '../../parser/tree.ts'
 import { bytesOfAll } from '../../planner/planner-context.ts'
 import { hasLongRows } from '../../planner/steps/relation.ts'

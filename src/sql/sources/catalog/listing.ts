@@ -4,7 +4,7 @@ import { VARCHAR, type TypedColumn } from '../../../rows/types/data-type.ts'
 import { sqlName } from '../../../rows/types/duckdb-types.ts'
 import { inBatches } from '../../delta/log/table-files.ts'
 import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { candidateNames, findStored, tablePath } from './catalog.ts'
 import type { SqlUser } from '../table-grant.ts'
 

@@ -11,7 +11,7 @@ import { changesSince, changesSource, checkedKeys, mirroredKey, type ViewOf } fr
 import { filesSource, type NamedFiles, type TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
-import { withPosition } from '../../parser/source-text.ts'
+import { withPosition } from '../../parser/text/source-text.ts'
 import { LISTINGS, type ReaderCall, type Statement } from '../../parser/statement.ts'
 import {
   defaultAlias,
@@ -21,7 +21,7 @@ import {
   namePosition,
   outerTables,
 } from '../../parser/table-names.ts'
-import { needsUpdates } from '../../parser/update-types.ts'
+import { needsUpdates } from '../../parser/traits/update-types.ts'
 import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { reportInputs } from './query-inputs.ts'

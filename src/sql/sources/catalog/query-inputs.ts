@@ -1,6 +1,6 @@
 import type { Database } from '../../duckdb/database.ts'
-import { Binder } from '../../parser/binder.ts'
-import { volatilityOf } from '../../parser/determinism.ts'
+import { Binder } from '../../parser/binding/binder.ts'
+import { volatilityOf } from '../../parser/traits/determinism.ts'
 import { LISTINGS, type Statement } from '../../parser/statement.ts'
 import type { InputListener } from '../connection-state.ts'
 import { isValidName, tablePath } from './catalog.ts'

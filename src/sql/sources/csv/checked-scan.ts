@@ -20,7 +20,7 @@ import {
 } from '../inference/type-mismatch.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
-import { atUtc } from '../../duckdb/instants.ts'
+import { atUtc } from '../../duckdb/values/instants.ts'
 import type { Staging } from '../files/staged-files.ts'
 import {
   CHANGED,

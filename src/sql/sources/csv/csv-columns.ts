@@ -29,7 +29,7 @@ import { declaredIn } from './declared-dialect.ts'
 import { withSampleErrors, type InspectionContext, type InspectionResult } from '../files/file-inspection.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, type ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
-import { checksBeside, columnWithText, type FileValue } from '../../duckdb/file-values.ts'
+import { checksBeside, columnWithText, type FileValue } from '../../duckdb/values/file-values.ts'
 
 /** Files that begin with the same header. */
 export interface HeaderGroup extends Dialect {

@@ -1,4 +1,4 @@
-import { bodyOf, collect } from '../../../base/body.ts'
+import { bodyOf, collect } from '../../../base/transport/body.ts'
 import { utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import { hasCode } from '../../../base/errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'

@@ -16,7 +16,7 @@ import { castOperand, hasNanoseconds } from '../../conversions/time-casts.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, reader } from '../../duckdb/sql-text.ts'
-import { atUtc } from '../../duckdb/instants.ts'
+import { atUtc } from '../../duckdb/values/instants.ts'
 import { fileError } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
 

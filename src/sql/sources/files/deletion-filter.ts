@@ -3,7 +3,7 @@ import {
   maskedRows,
   readDeletedRows,
   type DeletedRows,
-} from '../../../rdd/io/formats/parquet/deleted-rows.ts'
+} from '../../../rdd/io/formats/parquet/delta/deleted-rows.ts'
 import type { ScannedFile, ScannedRange } from '../../../rdd/plan/fragment.ts'
 import type { FragmentHost } from '../../duckdb/fragment-host.ts'
 import { blobLiteral, folded, literal } from '../../duckdb/sql-text.ts'

@@ -1,6 +1,6 @@
-import { SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { SUCCESS_NAME } from '../../../base/paths/output-layout.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { VARCHAR } from '../../../rows/types/data-type.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import { emptyTable, type StoredTable } from '../../planner/steps/relation.ts'

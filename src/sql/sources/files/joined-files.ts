@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { collect } from '../../../base/body.ts'
+import { collect } from '../../../base/transport/body.ts'
 import { skipsRows, type Scan, type ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import { checkFreeSpace } from '../../duckdb/disk-space.ts'

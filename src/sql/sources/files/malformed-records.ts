@@ -2,7 +2,7 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import type { Scan } from '../../../rdd/plan/fragment.ts'
-import { cut } from '../../../rdd/plan/query-trace.ts'
+import { cut } from '../../../rdd/plan/traces/query-trace.ts'
 import type { FragmentHost } from '../../duckdb/fragment-host.ts'
 
 /** Implements `mode: 'dropMalformed'` of `mesh.read`. */

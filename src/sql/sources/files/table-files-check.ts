@@ -1,4 +1,4 @@
-import { escapeGlob } from '../../../base/glob.ts'
+import { escapeGlob } from '../../../base/paths/glob.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { Lister } from '../../../rdd/plan/tables/table-formats.ts'
 import { tableAmong, tableFilesReason } from '../../../rdd/plan/tables/table-inputs.ts'

@@ -32,7 +32,7 @@ import {
 import { checkColumnCount } from '../files/record-limits.ts'
 import { longRecordSizes } from '../files/long-records.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
-import { checksBeside, columnWithText, type FileValue } from '../../duckdb/file-values.ts'
+import { checksBeside, columnWithText, type FileValue } from '../../duckdb/values/file-values.ts'
 import { dropMalformedLines } from '../files/malformed-records.ts'
 
 /** As in DuckDB, the schema comes from this number of files, here plus the last one. `union_by_name` samples all. */

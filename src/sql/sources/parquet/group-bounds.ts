@@ -5,7 +5,7 @@ import type { SchemaElement, SchemaNode } from '../../../rdd/io/formats/parquet/
 import { ThriftReader } from '../../../rdd/io/formats/parquet/footer/thrift-reader.ts'
 import type { ColumnStatistics, Key } from '../../../rdd/plan/inputs/may-match.ts'
 import { isDateOrTimestamp, type DataType, type TypedColumn } from '../../../rows/types/data-type.ts'
-import { DAY_MS } from '../../duckdb/instants.ts'
+import { DAY_MS } from '../../duckdb/values/instants.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 
 /** The top-level columns of a file, by position: their folded names and types, and their schemas. */

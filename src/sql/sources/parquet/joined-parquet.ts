@@ -1,4 +1,4 @@
-import { bodyOf } from '../../../base/body.ts'
+import { bodyOf } from '../../../base/transport/body.ts'
 import { containsKind, type TypedColumn } from '../../../rows/types/data-type.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { movedGroup } from '../../../rdd/io/formats/parquet/footer/moved-group.ts'

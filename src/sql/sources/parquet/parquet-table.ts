@@ -15,7 +15,7 @@ import {
   type InspectionResult,
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
-import { asDates, withZones } from '../../duckdb/instants.ts'
+import { asDates, withZones } from '../../duckdb/values/instants.ts'
 import { LostNanoseconds, withoutZonedNanoseconds, zonedNanosecondColumns } from './lost-nanoseconds.ts'
 import { RowGroups } from './row-groups.ts'
 

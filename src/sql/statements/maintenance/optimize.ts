@@ -11,7 +11,7 @@ import type { Cursor } from '../cursor.ts'
 import { rewriteFiles } from '../rewrite-files.ts'
 import { type Outcome, type ParsedStatement, type Session } from '../session.ts'
 import { Target } from '../target.ts'
-import { isWord } from '../../parser/tokens.ts'
+import { isWord } from '../../parser/text/tokens.ts'
 
 /** `OPTIMIZE t` */
 export function parseOptimize(cursor: Cursor): ParsedStatement {

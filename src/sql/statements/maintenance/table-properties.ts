@@ -12,7 +12,7 @@ import {
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { Transaction } from '../../delta/write/transaction.ts'
 import { checkProperties, checkWritable } from '../../delta/write/writer-features.ts'
-import { isSign } from '../../parser/tokens.ts'
+import { isSign } from '../../parser/text/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, itemsOf } from '../script.ts'
 import type { Outcome, ParsedStatement, Session } from '../session.ts'

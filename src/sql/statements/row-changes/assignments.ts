@@ -1,5 +1,5 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { isSign, isWord } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/text/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { itemsOf, type Tokens } from '../script.ts'
 

@@ -1,5 +1,5 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { tokensOf } from '../../parser/tokens.ts'
+import { tokensOf } from '../../parser/text/tokens.ts'
 import type { Assignment } from './assignments.ts'
 
 /** A row change as SQL texts, and the queries that check it. They read the table under a pinned name. */

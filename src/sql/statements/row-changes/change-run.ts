@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import type { StatementStep } from '../../../rdd/plan/statement-trace.ts'
+import type { StatementStep } from '../../../rdd/plan/traces/statement-trace.ts'
 import { beginStep } from '../../../rdd/plan/write-origin.ts'
 import type { Add } from '../../delta/log/actions.ts'
 import { dataTypeOf, fieldNamed } from '../../delta/log/schema.ts'

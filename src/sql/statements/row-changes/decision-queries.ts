@@ -1,6 +1,6 @@
 import { containsKind } from '../../../rows/types/data-type.ts'
 import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
-import { isSign, isWord, tokensOf, type Token } from '../../parser/tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from '../../parser/text/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import {
   assignmentsOf,

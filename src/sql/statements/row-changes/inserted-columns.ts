@@ -1,7 +1,7 @@
 import type { Field } from '../../delta/log/schema.ts'
 import type { StoredColumns } from '../../../rdd/plan/destination.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import { isSign, isWord, tokensOf } from '../../parser/tokens.ts'
+import { isSign, isWord, tokensOf } from '../../parser/text/tokens.ts'
 import type { Tokens } from '../script.ts'
 import { assignmentsOf, type RowChange } from './change-queries.ts'
 

@@ -1,6 +1,6 @@
 import { identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
-import { isSign, isWord } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/text/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { indexOfWord, outermost, type Tokens } from '../script.ts'
 import { allColumns, type MergeColumns } from './all-columns.ts'

@@ -9,7 +9,7 @@ import { checkTyped, hasUntypedColumns, mayBeNull, withWidening } from '../../de
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
-import { isSign, isWord } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/text/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import { widenTable } from '../alter/change-types.ts'
 import type { Cursor } from '../cursor.ts'
@@ -32,7 +32,7 @@ import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } fro
 import { onlyCompared, sourceTargets, type Parser } from './clause-lineage.ts'
 import { mentions, storeVolatileTables } from './with-clause.ts'
 import type { MergeColumns } from './all-columns.ts'
-import type { FileValue } from '../../duckdb/file-values.ts'
+import type { FileValue } from '../../duckdb/values/file-values.ts'
 
 export const ROW_CHANGES = ['UPDATE', 'DELETE', 'MERGE', 'TRUNCATE'] as const
 

@@ -1,6 +1,6 @@
 import type { Transaction } from '../../delta/write/transaction.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { isSign, isWord } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/text/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, itemsOf, type Tokens } from '../script.ts'
 import type { Pins } from '../../query/pins.ts'

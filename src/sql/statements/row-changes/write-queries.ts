@@ -1,7 +1,7 @@
 import type { Field } from '../../delta/log/schema.ts'
 import type { Updates } from '../../delta/write/table-layout.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
-import { isSign, tokensOf } from '../../parser/tokens.ts'
+import { isSign, tokensOf } from '../../parser/text/tokens.ts'
 import type { TableColumn } from '../../sources/table-source.ts'
 import type { Assignment } from './assignments.ts'
 import { assignmentsOf, FILE, ROW, type Clause, type RowChange } from './change-queries.ts'

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { commitName, LOG_FOLDER } from '../../delta/log/log-files.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from '../../delta/log/table-files.ts'

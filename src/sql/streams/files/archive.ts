@@ -1,6 +1,6 @@
-import { escapeGlob, splitPattern } from '../../../base/glob.ts'
+import { escapeGlob, splitPattern } from '../../../base/paths/glob.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
-import type { ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { ListedFile } from '../../../rdd/plan/ports/job-runner.ts'
 import type { CheckpointHead, FileEntry, Step } from '../checkpoint-record.ts'
 import type { Inbox } from './inbox.ts'
 import { fromListed, overlaps, plainPath, segmentsOf, storageOf, toListed } from './paths.ts'

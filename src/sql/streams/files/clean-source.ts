@@ -1,5 +1,5 @@
 import { inParallel } from '../../../base/parallel.ts'
-import type { MoveOutcome } from '../../../rdd/plan/job-runner.ts'
+import type { MoveOutcome } from '../../../rdd/plan/ports/job-runner.ts'
 import { forgotten, type FileEntry, type Step } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'
 import type { Archive } from './archive.ts'

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
-import type { FileVersion, FileVersions, ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { FileVersion, FileVersions, ListedFile } from '../../../rdd/plan/ports/job-runner.ts'
 import type { ConnectionState } from '../../sources/connection-state.ts'
 import { outageRetry, type Retry } from '../outages.ts'
 import type { NewFilesOptions } from './options.ts'

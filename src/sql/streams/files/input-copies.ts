@@ -1,4 +1,4 @@
-import type { FileVersion } from '../../../rdd/plan/job-runner.ts'
+import type { FileVersion } from '../../../rdd/plan/ports/job-runner.ts'
 import type { InputCopies } from '../../sources/connection-state.ts'
 import type { Inbox } from './inbox.ts'
 

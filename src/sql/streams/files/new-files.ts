@@ -3,7 +3,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import { recordReads } from '../../../rdd/dataset/job-subjects.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
-import type { ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { ListedFile } from '../../../rdd/plan/ports/job-runner.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { limitsOf, type BatchLimits } from '../batch-loop.ts'
 import {

@@ -1,13 +1,13 @@
 import { posix } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { escapeGlob, expandBraces, nameMatcher } from '../../../base/glob.ts'
+import { escapeGlob, expandBraces, nameMatcher } from '../../../base/paths/glob.ts'
 import {
   portablePath,
   rootedPath,
   slashed,
   slashedPattern,
   withoutSlashBeforeDrive,
-} from '../../../base/machine-paths.ts'
+} from '../../../base/paths/machine-paths.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { pathList } from '../../../rdd/lineage/sources.ts'
 import { isS3Path, shownPath } from '../../../rdd/plan/remote-access.ts'

@@ -1,4 +1,4 @@
-import type { ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { ListedFile } from '../../../rdd/plan/ports/job-runner.ts'
 import { forgotten, isLoaded, type FileEntry } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'
 import type { Inbox } from './inbox.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { damaged, fileEntry, forgotten, isLoaded, type FileEntry } from '../checkpoint-record.ts'
 import { checkpointPath } from '../checkpoint-store.ts'
 import type { Progress } from '../source.ts'

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver } from '../../../rdd/plan/ports/job-runner.ts'
 import { isLoaded, type FileEntry } from '../checkpoint-record.ts'
 import { checkpointPath, loadCheckpoint } from '../checkpoint-store.ts'
 import type { Progress } from '../source.ts'

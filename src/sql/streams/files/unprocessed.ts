@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import type { FileResolver, FileVersion, ListedFile } from '../../../rdd/plan/job-runner.ts'
+import type { FileResolver, FileVersion, ListedFile } from '../../../rdd/plan/ports/job-runner.ts'
 import type { BatchLimits } from '../batch-loop.ts'
 import { CHECKPOINTS, isLoaded, type FileEntry, type Step } from '../checkpoint-record.ts'
 import type { Progress } from '../source.ts'

@@ -1,4 +1,4 @@
-import { splitPattern } from '../../../base/glob.ts'
+import { splitPattern } from '../../../base/paths/glob.ts'
 import type { Revision } from '../../../base/revision.ts'
 import { sleep } from '../../../base/time/deadline.ts'
 import type { Inbox } from './inbox.ts'

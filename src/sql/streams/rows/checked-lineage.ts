@@ -4,7 +4,7 @@ import { sketch } from '../../../rdd/dataset/run.ts'
 import type { CheckedCalls } from '../../../rdd/engine/builtins/result-builtins.ts'
 import { steps } from '../../../rdd/lineage/builders.ts'
 import { builtin, type Lineage, type LineageFn } from '../../../rdd/lineage/lineage.ts'
-import { isCalling } from '../../../rdd/plan/calls.ts'
+import { isCalling } from '../../../rdd/plan/graph/calls.ts'
 import type { ResultRules } from '../../../rdd/plan/result-rules.ts'
 
 /** Rewrites the last operators of a dataset, so that they give checked groups of results instead of rows. */

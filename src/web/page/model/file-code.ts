@@ -38,7 +38,7 @@ export function codeOf(path: string, kind: TableFormat | 'text' | 'binary', deli
   }
 }
 
-/** As `escaped` of base/glob.ts, whose imports a browser may not load. */
+/** As `escaped` of base/paths/glob.ts, whose imports a browser may not load. */
 function literalPath(path: string): string {
   return path.replaceAll(/[\\*?[\]{}]/g, String.raw`\$&`)
 }

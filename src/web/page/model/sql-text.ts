@@ -1,5 +1,5 @@
 import { folded, identifier } from '../../../sql/duckdb/sql-text.ts'
-import { isSign, isWord, tokensOf, type Token } from '../../../sql/parser/tokens.ts'
+import { isSign, isWord, tokensOf, type Token } from '../../../sql/parser/text/tokens.ts'
 import type { ListedTable } from '../../../queries/stored-tables.ts'
 
 /** What the editor knows of SQL text. It uses the mesh's own tokenizer, so both agree on quotes and comments. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { asFileId, asPeerId, pack, unpack, type FileId } from '../../../../src/base/index.ts'
-import type { OutputMerge } from '../../../../src/base/output-layout.ts'
+import type { OutputMerge } from '../../../../src/base/paths/output-layout.ts'
 import { blockIdOf, dhtCommandSchema, Namespace, type NamespaceCommand } from '../../../../src/dht/index.ts'
 
 const CSV: OutputMerge = { mode: 'append', format: 'csv', partitionBy: ['k'] }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { NAMESPACE_DEFAULTS } from '../../../../src/dht/index.ts'
-import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
+import { MeshFiles } from '../../../../src/node/client/files/mesh-files.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../../src/base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../../src/base/paths/glob.ts'
 
 /** Reference implementation: translates the pattern to a regular expression. */
 function asExpression(pattern: string): RegExp {

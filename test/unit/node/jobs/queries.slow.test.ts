@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { jobsText } from '../../../../src/cli/mesh/mesh-jobs.ts'
-import { describeQuery, queryDetails, type QueryDetails } from '../../../../src/cli/mesh/query-report.ts'
+import { jobsText } from '../../../../src/cli/mesh/jobs/mesh-jobs.ts'
+import { describeQuery, queryDetails, type QueryDetails } from '../../../../src/cli/mesh/jobs/query-report.ts'
 import { groupJobs, profileOf } from '../../../../src/node/control.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'

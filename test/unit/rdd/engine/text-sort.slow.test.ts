@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeRows, encodeRows, PairEncoder, textPairBatches } from '../../../../src/rows/index.ts'
-import { encodeTextPairs } from '../../../../src/rows/codec/text-pairs.ts'
+import { encodeTextPairs } from '../../../../src/rows/codec/text/text-pairs.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { TextSort } from '../../../../src/rdd/engine/text/text-sort.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { JobQuery } from '../../../../src/rdd/plan/query-trace.ts'
+import type { JobQuery } from '../../../../src/rdd/plan/traces/query-trace.ts'
 import { Jobs, type JobChange } from '../../../../src/rdd/scheduler/jobs.machine.ts'
 import { groupJobs, tasksDone, type GroupedJob } from '../../../../src/rdd/events/job-entries.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { encodeRows } from '../../../../src/rows/index.ts'
-import type { JobRunner, PartialResult, RunOptions } from '../../../../src/rdd/plan/job-runner.ts'
+import type { JobRunner, PartialResult, RunOptions } from '../../../../src/rdd/plan/ports/job-runner.ts'
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'

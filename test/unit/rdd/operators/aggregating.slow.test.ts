@@ -8,7 +8,7 @@ import {
 } from '../../../../src/rdd/dataset/actions/approximate.ts'
 import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rows/values/distinct-sketch.ts'
 import { wideHash } from '../../../../src/rows/values/wide-hash.ts'
-import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'
+import type { JobRunner } from '../../../../src/rdd/plan/ports/job-runner.ts'
 import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
 import { runs } from '../../../support/seeds.ts'
 

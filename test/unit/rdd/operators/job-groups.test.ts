@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { JobRunner, RunOptions } from '../../../../src/rdd/plan/job-runner.ts'
+import type { JobRunner, RunOptions } from '../../../../src/rdd/plan/ports/job-runner.ts'
 import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
 
 /** Jobs begin and never end, unless they are cancelled. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { RowCondition } from '../../../../src/closure/index.ts'
-import { pack } from '../../../../src/base/wire.ts'
+import { pack } from '../../../../src/base/transport/wire.ts'
 import { CONDITION } from '../../../../src/rdd/config.ts'
 import { decodePlan, encodePlan } from '../../../../src/rdd/messages/plan-codec.ts'
 import { mayMatch, textKey, type FieldStatistics } from '../../../../src/rdd/plan/inputs/may-match.ts'

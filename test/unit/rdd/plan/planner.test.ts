@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { planStages } from '../../../../src/rdd/plan/planner.ts'
-import { narrowInputs, parentIds } from '../../../../src/rdd/plan/plan-graph.ts'
+import { narrowInputs, parentIds } from '../../../../src/rdd/plan/graph/plan-graph.ts'
 import type { NodeId, PartitionerSpec, Plan, PlanNode } from '../../../../src/rdd/plan/plan.ts'
 
 type Shape = PlanNode extends infer Node

@@ -6,7 +6,7 @@ import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan } from '../../../../src/rdd/messages/plan-codec.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../../src/rdd/plan/planner.ts'
-import { runOnceStages } from '../../../../src/rdd/plan/run-once.ts'
+import { runOnceStages } from '../../../../src/rdd/plan/graph/run-once.ts'
 import { fragmentSource } from '../../../../src/sql/worker.ts'
 import { SqlContext } from '../../../../src/sql/index.ts'
 

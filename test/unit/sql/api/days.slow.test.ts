@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 import type { SqlOptions } from '../../../../src/sql/api/table-registry.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { allowFallback } from '../../../support/sql/fallbacks.ts'
 
 /** A DATE that has been a `Date` in JavaScript keeps its day in every time zone. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { TableSaveOptions } from '../../../../src/rdd/dataset/table-sink.ts'
+import type { TableSaveOptions } from '../../../../src/rdd/dataset/saving/table-sink.ts'
 import { duckTypeOf } from '../../../../src/sql/delta/log/schema.ts'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
 

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
-import { escapeGlob } from '../../../../src/base/glob.ts'
+import { escapeGlob } from '../../../../src/base/paths/glob.ts'
 import type { DeltaType } from '../../../../src/sql/delta/log/schema.ts'
 import { canonicalValue } from '../../../../src/sql/delta/read/partition-values.ts'
 import { metaData, PROTOCOL, removeOf, structOf, WrittenLog } from '../../../support/sql/delta-logs.ts'

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import type { SavedTable, TableSaveOptions } from '../../../../src/rdd/dataset/table-sink.ts'
+import type { SavedTable, TableSaveOptions } from '../../../../src/rdd/dataset/saving/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const warnings: string[] = []

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { SavedTable } from '../../../../src/rdd/dataset/table-sink.ts'
+import type { SavedTable } from '../../../../src/rdd/dataset/saving/table-sink.ts'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
 
 const { mesh, warnings } = useLocalTable()

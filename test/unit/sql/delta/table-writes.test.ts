@@ -8,7 +8,7 @@ import type { Change } from '../../../../src/sql/delta/write/commit-actions.ts'
 import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import type { TableMode } from '../../../../src/rdd/dataset/table-sink.ts'
+import type { TableMode } from '../../../../src/rdd/dataset/saving/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { newConnection } from '../../../support/sql/new-connection.ts'
 

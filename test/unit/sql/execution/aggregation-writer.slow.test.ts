@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { BIGINT } from '../../../../src/rows/types/data-type.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { bucketRowsOf, writeExchange } from '../../../../src/sql/execution/written-files.ts'
+import { bucketRowsOf, writeExchange } from '../../../../src/sql/execution/output/written-files.ts'
 import { measurements } from '../../../support/sql/measurements.ts'
 
 const { checked } = measurements()

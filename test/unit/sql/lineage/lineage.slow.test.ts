@@ -2,11 +2,11 @@ import { afterAll, expect, test } from 'vitest'
 import { DOUBLE, INSTANT, INTEGER, TIMESTAMP } from '../../../../src/rows/types/data-type.ts'
 import { sqlName } from '../../../../src/rows/types/duckdb-types.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { withZones, zonedType } from '../../../../src/sql/duckdb/instants.ts'
+import { withZones, zonedType } from '../../../../src/sql/duckdb/values/instants.ts'
 import { identifier, noRows } from '../../../../src/sql/duckdb/sql-text.ts'
 import { QueryLineage } from '../../../../src/sql/lineage/query-lineage.ts'
 import { withInstantsAsWritten } from '../../../../src/sql/meanings/result-instants.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { outerTables } from '../../../../src/sql/parser/table-names.ts'
 
 const COLUMNS = [

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 
 const warnings: string[] = []

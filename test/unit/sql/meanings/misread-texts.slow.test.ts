@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { useLocalTable } from '../../../support/sql/local-table.ts'
 
 /** Texts that DuckDB's implicit casts would read as another value than the one that was meant. */

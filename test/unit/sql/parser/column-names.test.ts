@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { readStatement } from '../../../../src/sql/parser/statement.ts'
 import { allowFallback } from '../../../support/sql/fallbacks.ts'
 

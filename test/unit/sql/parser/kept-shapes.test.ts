@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { printing } from '../../../../src/sql/parser/printing.ts'
 import { withReusedCtesMaterialized } from '../../../../src/sql/parser/reused-ctes.ts'
 import { runs } from '../../../support/seeds.ts'

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
-import type { RunOptions } from '../../../../src/rdd/plan/job-runner.ts'
+import type { RunOptions } from '../../../../src/rdd/plan/ports/job-runner.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const tuning = { wholeBytes: 0, broadcastBytes: Infinity, parts: 2 }

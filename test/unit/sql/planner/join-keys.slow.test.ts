@@ -5,7 +5,7 @@ import { parseSqlType, sqlName } from '../../../../src/rows/types/duckdb-types.t
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { comparedType } from '../../../../src/sql/planner/keys/key-types.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { createLocal } from '../../../../src/sql/index.ts'

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { BIGINT, VARCHAR } from '../../../../src/rows/types/data-type.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { RowGroups } from '../../../../src/sql/sources/parquet/row-groups.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 

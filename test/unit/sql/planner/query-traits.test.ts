@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { PART_NUMBER, type QueryTraits } from '../../../../src/rdd/plan/fragment.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { guessedTraits } from '../../../../src/sql/duckdb/guessed-traits.ts'
-import { Binder } from '../../../../src/sql/parser/binder.ts'
+import { Binder } from '../../../../src/sql/parser/binding/binder.ts'
 import { traitsOf } from '../../../../src/sql/planner/steps/query-traits.ts'
 
 const NONE: QueryTraits = {

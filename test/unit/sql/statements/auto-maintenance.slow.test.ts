@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import type { TableSaveOptions } from '../../../../src/rdd/dataset/table-sink.ts'
+import type { TableSaveOptions } from '../../../../src/rdd/dataset/saving/table-sink.ts'
 import type { Add } from '../../../../src/sql/delta/log/actions.ts'
 import { historyOf } from '../../../../src/sql/delta/log/history.ts'
 import { DAY_MS } from '../../../../src/sql/delta/log/retention.ts'

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import type { SqlValue } from '../../../../src/sql/duckdb/parameters.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { tokensOf } from '../../../../src/sql/parser/tokens.ts'
+import { tokensOf } from '../../../../src/sql/parser/text/tokens.ts'
 
 /** An INSERT after a WITH always runs its VALUES as written, so it is the oracle. */
 const AS_WRITTEN = 'WITH unused AS (SELECT 1) '

@@ -1,4 +1,4 @@
-import { dateWithRemainder } from '../../../../base/date-remainder.ts'
+import { dateWithRemainder } from '../../../../base/values/date-remainder.ts'
 
 const ISO = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?$/
 /** The usual times in UTC, whose fields have fixed positions and valid ranges. */

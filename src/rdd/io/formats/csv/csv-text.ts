@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { remainderOf } from '../../../../base/date-remainder.ts'
+import { remainderOf } from '../../../../base/values/date-remainder.ts'
 import type { ByteWriter } from '../../../../rows/index.ts'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'

@@ -1,5 +1,5 @@
 import type { Compressors, DecodedArray, ParquetParsers, RowGroup, SchemaTree } from 'hyparquet'
-import { exactIsoText } from '../../../../base/date-remainder.ts'
+import { exactIsoText } from '../../../../base/values/date-remainder.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import { listItem } from './list-item.ts'
 import { leafBatches, type PagedFile } from './pages/leaf-batches.ts'

@@ -1,6 +1,6 @@
 import type { FileReader } from '../file-input.ts'
 import type { ParquetOptions } from './parquet-options.ts'
-import type { TableRows } from './table-rows.ts'
+import type { TableRows } from './delta/table-rows.ts'
 
 /**
  * The reader behind `parquet()`, which each task calls for its range of a file, and which also reads Delta checkpoints.

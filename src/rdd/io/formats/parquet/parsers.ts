@@ -1,5 +1,5 @@
 import type { ParquetParsers } from 'hyparquet'
-import { dateOfTimestamp } from '../../../../base/date-remainder.ts'
+import { dateOfTimestamp } from '../../../../base/values/date-remainder.ts'
 import { parseJsonLine } from '../json-line.ts'
 import type { PlannedValueOptions } from './parquet-values.ts'
 

@@ -6,7 +6,7 @@ import { decodeCondition } from '../../../plan/inputs/planned-condition.ts'
 import { skipCorrupt } from '../corrupt-files.ts'
 import type { FileInput } from '../file-input.ts'
 import { compressorsOf } from './codecs.ts'
-import { withoutDeleted } from './deleted-rows.ts'
+import { withoutDeleted } from './delta/deleted-rows.ts'
 import { groupColumns, type GroupReading } from './group-columns.ts'
 import { checkCalendar } from './legacy-calendar.ts'
 import { checkedMetadata } from './parquet-checks.ts'
@@ -14,7 +14,7 @@ import { ParquetInput } from './parquet-input.ts'
 import type { ParquetOptions } from './parquet-options.ts'
 import { PARSERS, parsersOf } from './parsers.ts'
 import { plainLayout, tableLayout, type OpenedFile, type RowLayout } from './row-layout.ts'
-import type { TableRows } from './table-rows.ts'
+import type { TableRows } from './delta/table-rows.ts'
 
 /** Yields the rows of a task's range of a file, in batches. */
 export async function* rangeRows(

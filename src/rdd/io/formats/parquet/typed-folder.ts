@@ -1,4 +1,4 @@
-import { isTemporalTime } from '../../../../base/temporal.ts'
+import { isTemporalTime } from '../../../../base/values/temporal.ts'
 import { parseDeclaredType } from '../../../../rows/types/declared-types.ts'
 import { folderValue } from '../folder-columns.ts'
 import { textOf } from '../json-text.ts'

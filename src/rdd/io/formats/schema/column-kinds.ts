@@ -1,5 +1,10 @@
 import { types } from 'node:util'
-import { hasNanoseconds, isTemporalTime, temporalType, type TemporalTime } from '../../../../base/temporal.ts'
+import {
+  hasNanoseconds,
+  isTemporalTime,
+  temporalType,
+  type TemporalTime,
+} from '../../../../base/values/temporal.ts'
 import { structName } from '../../../../rows/types/declared-types.ts'
 import { hasToJson, textOf } from '../json-text.ts'
 

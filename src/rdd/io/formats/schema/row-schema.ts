@@ -1,4 +1,4 @@
-import { remainderOf } from '../../../../base/date-remainder.ts'
+import { remainderOf } from '../../../../base/values/date-remainder.ts'
 import { isInstant } from '../../../../rows/types/data-type.ts'
 import { parseDeclaredType, type ColumnTypes } from '../../../../rows/types/declared-types.ts'
 import type { StreamFunction } from '../../../task/stream-step.ts'

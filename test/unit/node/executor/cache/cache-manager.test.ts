@@ -10,7 +10,7 @@ import {
   CacheFiles,
   readCacheFile,
   unframed,
-} from '../../../../../src/node/executor/worker/cache-files.ts'
+} from '../../../../../src/node/executor/worker/storage/cache-files.ts'
 import { CacheManager } from '../../../../../src/node/executor/cache/cache-manager.ts'
 import {
   StorageLevel,

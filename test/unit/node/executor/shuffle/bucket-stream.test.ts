@@ -13,7 +13,7 @@ import { decodeRows, wholeBatchBytes } from '../../../../../src/rdd/index.ts'
 import { encodeRows } from '../../../../../src/rows/index.ts'
 import { gather } from '../../../../support/gather.ts'
 import { SHUFFLE } from '../../../../../src/node/executor/shuffle/config.ts'
-import { readBuckets as readInWorker } from '../../../../../src/node/executor/worker/bucket-reader.ts'
+import { readBuckets as readInWorker } from '../../../../../src/node/executor/worker/storage/bucket-reader.ts'
 
 interface Bucket {
   map: number

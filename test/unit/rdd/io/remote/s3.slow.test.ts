@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import type { SaveMode } from '../../../../../src/base/output-layout.ts'
+import type { SaveMode } from '../../../../../src/base/paths/output-layout.ts'
 import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
 import {
   abandonOutput,

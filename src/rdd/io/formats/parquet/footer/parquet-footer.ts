@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { collect } from '../../../../../base/body.ts'
+import { collect } from '../../../../../base/transport/body.ts'
 import { badContent } from '../../../../../base/content/bad-content.ts'
 import { CHUNK_METADATA, ELEMENT, FILE, GROUP } from './footer-fields.ts'
 import { integerBytes, structListHead, ThriftReader, TYPE } from './thrift-reader.ts'

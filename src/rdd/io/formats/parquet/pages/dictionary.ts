@@ -1,5 +1,5 @@
 import type { DecodedArray } from 'hyparquet'
-import { copyDate } from '../../../../../base/date-remainder.ts'
+import { copyDate } from '../../../../../base/values/date-remainder.ts'
 import { RunDecoder, viewOf } from './packed-integers.ts'
 import { freeBuffer } from './page-memory.ts'
 import { checkEnd, valueReader, widthOf, type LeafType, type ValueReader } from './page-values.ts'

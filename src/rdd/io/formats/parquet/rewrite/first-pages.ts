@@ -1,4 +1,4 @@
-import { collect } from '../../../../../base/body.ts'
+import { collect } from '../../../../../base/transport/body.ts'
 import type { ColumnChunk } from '../footer/chunk-metadata.ts'
 import type { ByteSource, RowGroup } from '../footer/parquet-footer.ts'
 import { ThriftReader } from '../footer/thrift-reader.ts'

@@ -1,5 +1,5 @@
-import { remainderOf } from '../../../../../base/date-remainder.ts'
-import { asDate, isTemporalTime, microsecondsOf, temporalType } from '../../../../../base/temporal.ts'
+import { remainderOf } from '../../../../../base/values/date-remainder.ts'
+import { asDate, isTemporalTime, microsecondsOf, temporalType } from '../../../../../base/values/temporal.ts'
 import type { DecimalType } from '../../../../../rows/types/data-type.ts'
 import type { DeclaredScalar } from '../../../../../rows/types/declared-types.ts'
 import { textOf } from '../../json-text.ts'

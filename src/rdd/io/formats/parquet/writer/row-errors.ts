@@ -1,5 +1,5 @@
-import { exactIsoText, remainderOf } from '../../../../../base/date-remainder.ts'
-import { describeTemporal, isTemporal, isTemporalTime } from '../../../../../base/temporal.ts'
+import { exactIsoText, remainderOf } from '../../../../../base/values/date-remainder.ts'
+import { describeTemporal, isTemporal, isTemporalTime } from '../../../../../base/values/temporal.ts'
 import { scalarKind, typeOfKind } from '../../schema/column-kinds.ts'
 import {
   isAnyTimestamp,
