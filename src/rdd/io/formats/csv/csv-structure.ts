@@ -1,8 +1,10 @@
-import { halfNamedVerdict, hasOnlyNames, headerVerdict, kindOf, provesHeader } from './csv-header.ts'
+import { halfNamedVerdict, headerVerdict, kindOf } from './csv-header.ts'
 import type { Cells, HeaderVerdict } from './csv-header.ts'
 import type { CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
+import { fittingShare, type Row } from './csv-sample.ts'
 import { isEmpty, offsetAfterLines } from './csv-shape.ts'
+import { findTitle, type Title } from './csv-title.ts'
 
 /** Finds the table in the first lines of a CSV file: its delimiter, title and header. `csv()` and SQL both read by the result. */
 
@@ -51,29 +53,15 @@ export interface Doubt {
   ][]
 }
 
-interface Row {
-  values: readonly string[]
-  cells: Cells
-  /** The numbers of its first line, and of the line after it. */
-  line: number
-  nextLine: number
-  text: string
-  isMalformed: boolean
-}
-
 /** The file as one delimiter divides it. */
-interface Division {
+interface Division extends Title {
   syntax: CsvSyntax
   /** From the header on. */
   rows: Row[]
-  titleRows: number
-  /** What the first line of the title may as well be: the header of this table, or that of a single column. */
-  rival?: 'header' | 'column' | undefined
 }
 
 /** The number of records that are examined. */
 export const STRUCTURE_RECORDS = 100
-const TITLE_ROWS_MAX = 30
 /** Of two that fit equally, the comma is more likely to be part of a value. */
 export const DELIMITERS = ['\t', ';', ',', '|']
 /** Excel takes the delimiter from a first line such as `sep=;`. */
@@ -156,59 +144,9 @@ function divide(body: string, syntax: CsvSyntax, given: GivenStructure): Divisio
     if (rows.length === STRUCTURE_RECORDS) break
   }
   const mayHaveTitle = given.skip === undefined && given.header !== false && !given.comment && !given.isSaved
-  const { titleRows = 0, rival } = (mayHaveTitle && titleOf(rows, syntax.delimiter)) || {}
+  const { titleRows = 0, rival } = (mayHaveTitle && findTitle(rows, syntax.delimiter)) || {}
   const isSettled = rival === 'column' && Boolean(given.delimiter)
   return { syntax, rows: rows.slice(titleRows), titleRows, rival: isSettled ? undefined : rival }
-}
-
-/** Finds a header below lines that are no part of its table: a title, details of the export, or names of groups of columns. */
-function titleOf(rows: readonly Row[], delimiter: string): Omit<Division, 'syntax' | 'rows'> | undefined {
-  const isComment = ({ text }: Row): boolean => text.startsWith('#')
-  const filled = ({ cells }: Row): number => cells.filter(Boolean).length
-  for (let at = 1; at < Math.min(rows.length, TITLE_ROWS_MAX); at++) {
-    const header = rows[at]!
-    const previous = rows[at - 1]!
-    const width = header.cells.findLastIndex(Boolean) + 1
-    const isSparse = (row: Row): boolean => 2 * filled(row) <= width
-    if (width < 2 || isSparse(header) || isComment(header) || !hasOnlyNames([header.cells])) continue
-    const table = rows.slice(at)
-    if (table.length > 1 && fittingShare(table) <= 0.5) continue
-    const above = rows.slice(0, at)
-    const isProven = table.length > 1 && provesHeader(table.map(({ cells }) => cells))
-    const isApart = header.line > previous.nextLine
-    // A table whose header is as wide as this one has begun already, and may only have an empty line.
-    const isNarrow = (row: Row): boolean => isSparse(row) || row.cells.length < width
-    const isRemark = (row: Row): boolean => isComment(row) && (isProven || row.cells.length !== width)
-    const isTitle = (row: Row): boolean => isRemark(row) || (isProven ? isNarrow(row) : isSparse(row))
-    if (!above.every(isTitle) && !(isProven && isApart && at === 1)) continue
-    // A header may have an empty line below it, or lack names, and its first record may have only text.
-    const first = rows[0]!
-    const fitsTable = fittingShare([header, first]) === 1 && hasOnlyNames([first.cells])
-    const looksLikeTitle = isSparse(first) && (isProven || (isApart && (at > 1 || filled(first) === 1)))
-    const mayBeHeader = fitsTable && !first.text.startsWith('# ') && !looksLikeTitle
-    const title = { titleRows: at, rival: mayBeHeader ? 'header' : undefined } as const
-    if (isProven || above.every(isRemark)) return title
-    if (table.length === 1 || fittingShare(table) < 1) continue
-    // The index of pandas has no name, and neither may the second of two columns.
-    if (above.some(({ cells }) => cells.length > 1) && width === 2 && !isApart) return undefined
-    const isSingle = above.every(({ cells }) => cells.length === 1)
-    if (!isSingle || isApart) return title
-    // Few lines of a long list have the delimiter, and lists repeat their items.
-    const repeats = table.slice(1).some(({ cells }) => cells.some(cell => header.cells.includes(cell)))
-    if (at > table.length || repeats) return undefined
-    const isProse = header.values.slice(1).some(value => value.startsWith(' '))
-    const mayBeColumn = delimiter === '|' || (width === 2 && (isProse || delimiter === ';'))
-    return { titleRows: at, rival: mayBeColumn ? 'column' : undefined }
-  }
-  return undefined
-}
-
-/** The share of the records that have as many values as the first line, except for empty ones at the end. */
-function fittingShare([first, ...records]: readonly Row[]): number {
-  const width = first!.cells.findLastIndex(Boolean) + 1
-  const fits = ({ cells }: Row): boolean =>
-    cells.length === first!.cells.length || (cells.length >= width && isEmpty(cells.slice(width)))
-  return records.length === 0 ? 1 : records.filter(fits).length / records.length
 }
 
 /** Whether a quote is unclosed, or stands within an unquoted value. A save writes neither. */
