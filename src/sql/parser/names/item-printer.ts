@@ -2,15 +2,23 @@ import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { caseWhen, constant, constantValue, fieldsOf, itemName, parameterOf } from '../nodes.ts'
 import { constantText } from '../constant-text.ts'
 import { OPPOSITES } from '../normalized.ts'
-import { argumentsAt, isSign, isWord } from '../text/tokens.ts'
+import { isSign, isWord } from '../text/tokens.ts'
 import type { ComparisonType, Expression, ExpressionOf, FunctionCall, WindowCall } from '../tree.ts'
 import { quotedIfNeeded } from './keywords.ts'
 import { clauseText, listText, orderText, queryText, type ExpressionPrinter } from './query-text.ts'
-import { innermostTypeId, typeText } from './type-text.ts'
+import { typeText } from './type-text.ts'
 import type { WrittenText } from './written-text.ts'
+import { writtenType } from './written-type.ts'
 
 /**
- * Shoal 0.8 took a name from one of three stages of a query, which spell some types and constants differently:
+ * Prints the name of a select item that has no alias: `count(*)` is named `count_star()`, and `[1]` is `main.list_value(1)`.
+ * Stored tables and views have such names, so they must stay as DuckDB 1.5 printed them, with all its oddities. Today's parser
+ * gives other trees, so where a tree does not tell what was written, the printer looks at the query's tokens.
+ * In the examples, `→` leads from an item to its name.
+ */
+
+/**
+ * The stage of a query that a name shows. The stages spell some types and constants differently:
  *
  *   written    the user's text, parsed         1000.0                      CAST(n AS DECIMAL)
  *   printed    the planner's tree              CAST('1000.0' AS DOUBLE)    CAST(n AS DECIMAL(18,3))
@@ -37,32 +45,31 @@ const SYNTAX_FUNCTIONS =
 /** The units of EXTRACT that are keywords, and so are normalized. */
 const UNITS = /^(year|quarter|month|week|day|hour|minute|(?:milli|micro)?second|decade|century|millennium)s?$/
 
-/** The types that may be written with parameters, by their ids. */
-const WITH_PARAMETERS = new Map([
-  ...['DECIMAL', 'VARCHAR', 'BIT'].map(id => [id, id] as const),
-  ...['', '_S', '_MS', '_NS'].map(unit => [`TIMESTAMP${unit}`, 'TIMESTAMP'] as const),
-])
-
-/** Whether special syntax has made a call. DuckDB 1.5 put such calls in the schema `main`. */
+/**
+ * Whether the parser has made the call from special syntax: `[1]` and `trim(s)`, but not `list_value(1)` or `lower(s)`.
+ * The names of such calls have the schema `main`.
+ */
 export function isSpecialSyntax(call: FunctionCall, written: WrittenText): boolean {
   if (call.schema !== '' || isSign(written.tokenOf(call, -1), '.')) return false
+  const name = call.function_name
   const token = written.tokenOf(call)
-  // Of the calls that the parser makes up, only those of a list comprehension were in that schema.
-  if (token === undefined && (call.function_name === 'row' || call.function_name === 'list_value'))
+  // A call without a token is one that the parser has added. Of those, only a list comprehension's have the schema.
+  if (token === undefined && (name === 'row' || name === 'list_value' || call.children[0]?.class === 'STAR'))
     return false
-  if (call.children[0]?.class === 'STAR' && token === undefined) return false
-  if (!isSign(written.tokenOf(call, 1), '(')) return SYNTAX_FUNCTIONS.test(call.function_name)
-  if (isWord(token, ...SPECIAL_FORMS)) return call.function_name === 'timezone' || !call.is_operator
-  return SYNTAX_FUNCTIONS.test(call.function_name) && folded(token!.value) !== call.function_name
+  const looksLikeCall = isSign(written.tokenOf(call, 1), '(')
+  if (!looksLikeCall) return SYNTAX_FUNCTIONS.test(name)
+  if (isWord(token, ...SPECIAL_FORMS)) return name === 'timezone' || !call.is_operator
+  // Unless the token is the function's name, the parenthesis belongs to an operand, as in `[(1)]`.
+  return SYNTAX_FUNCTIONS.test(name) && folded(token!.value) !== name
 }
 
-/** The parser turns `first` and `last` into `first_value` and `last_value`. */
+/** A window function's name as written. The parser turns `first` and `last` into `first_value` and `last_value`. */
 export function windowName(call: WindowCall, written: WrittenText): string {
   const word = folded(written.tokenOf(call)?.value ?? '')
   return word === 'first' || word === 'last' ? word : call.function_name
 }
 
-/** Prints an expression as DuckDB 1.5 did, from the tree of a later parser. */
+/** Prints the expressions of one query in one spelling. */
 export class ItemPrinter implements ExpressionPrinter {
   readonly #written: WrittenText
   readonly #spelling: Spelling
@@ -128,8 +135,10 @@ export class ItemPrinter implements ExpressionPrinter {
   #constant(node: ExpressionOf<'CONSTANT'>): string {
     const { type, value } = node.value
     if (typeof value === 'boolean') {
-      const isOfTest = this.#written.indexOf(node) === undefined
-      return isOfTest && this.isAsWritten ? String(value) : `CAST('${value ? 't' : 'f'}' AS BOOLEAN)`
+      // true → CAST('t' AS BOOLEAN). Only the constant that the parser adds for a test such as IS TRUE may stay a word.
+      return this.#isAdded(node) && this.isAsWritten
+        ? String(value)
+        : `CAST('${value ? 't' : 'f'}' AS BOOLEAN)`
     }
     if (type.id !== 'DOUBLE' || this.isAsWritten) return constantText(node.value)
     return `CAST('${JSON.stringify(value)}' AS ${typeText(type, this.#spelling === 'reparsed')})`
@@ -137,22 +146,13 @@ export class ItemPrinter implements ExpressionPrinter {
 
   #type(cast: ExpressionOf<'CAST'>): string {
     const at = this.#written.indexOf(cast)
-    if (!this.isAsWritten || at === undefined) return typeText(cast.cast_type, this.#spelling === 'reparsed')
-    // The tree has filled in or dropped the parameters of these types.
-    const text = typeText(cast.cast_type, true)
-    const name = WITH_PARAMETERS.get(innermostTypeId(cast.cast_type))
-    if (name === undefined) return text
-    const { tokens } = this.#written
-    const isCall = isWord(tokens[at], 'cast', 'try_cast')
-    const { close } = isCall ? argumentsAt(tokens, at + 1) : { close: at }
-    let start = isCall ? tokens.slice(0, close).findLastIndex(each => isWord(each, 'as')) + 1 : at
-    while (isSign(tokens[start], ':')) start++
-    const given = isSign(tokens[start + 1], '(') ? argumentsAt(tokens, start + 1).items.flat() : []
-    const implied =
-      isWord(tokens[start], 'char', 'character', 'bit') && !isWord(tokens[start + 1], 'varying') ? '1' : ''
-    const parameters = given.map(({ value }) => value).join(', ') || implied
-    if (parameters === '' && name === 'TIMESTAMP') return text
-    return text.replace(/^[^[]*/, parameters === '' ? name : `${name}(${parameters})`)
+    if (this.isAsWritten && at !== undefined) return writtenType(cast, this.#written.tokens, at)
+    return typeText(cast.cast_type, this.#spelling === 'reparsed')
+  }
+
+  /** Whether the parser has added the node, which then has no token. */
+  #isAdded(node: Expression): boolean {
+    return this.#written.indexOf(node) === undefined
   }
 
   #operator({ type, children }: ExpressionOf<'OPERATOR'>): string {
@@ -171,8 +171,12 @@ export class ItemPrinter implements ExpressionPrinter {
       case 'COMPARE_NOT_IN':
         return `(${first} ${type === 'COMPARE_IN' ? 'IN' : 'NOT IN'} (${rest.join(', ')}))`
       case 'ARRAY_EXTRACT':
-      case 'ARRAY_SLICE':
-        return `${first}[${rest.map((each, at) => each || (at === 1 && rest.length > 2 ? '-' : '')).join(':')}]`
+      case 'ARRAY_SLICE': {
+        // Before a step, an omitted end is a dash: l[1:-:2].
+        const hasStep = rest.length > 2
+        const bounds = hasStep && rest[1] === '' ? rest.with(1, '-') : rest
+        return `${first}[${bounds.join(':')}]`
+      }
       case 'ARRAY_CONSTRUCTOR':
         return `(ARRAY[${texts.join(', ')}])`
       case 'STRUCT_EXTRACT':
@@ -186,13 +190,14 @@ export class ItemPrinter implements ExpressionPrinter {
     }
   }
 
-  /** What DuckDB 1.5's parser made of a NOT, unless it kept it. */
+  /** Moves a NOT into its condition: `NOT a < b` → `(a >= b)`. Undefined if the name keeps the NOT. */
   #negated(condition: Expression): Expression | undefined {
     const operand = (condition.type === 'OPERATOR_NOT' && this.#negated(condition.children[0]!)) || condition
     if (operand.class === 'COMPARISON') return { ...operand, type: OPPOSITES[operand.type] }
     if (operand.type === 'COMPARE_IN') return { ...operand, type: 'COMPARE_NOT_IN' }
     if (operand.class !== 'FUNCTION' || !operand.is_operator || operand.children.length !== 3)
       return undefined
+    // a NOT LIKE b ESCAPE c → main.not_like_escape(a, b, c)
     const isNotLike = operand.schema === '' && isWord(this.#written.tokenOf(operand, -1), 'not')
     return isNotLike
       ? { ...operand, schema: 'main', function_name: `not_${operand.function_name}` }
@@ -200,33 +205,45 @@ export class ItemPrinter implements ExpressionPrinter {
   }
 
   #function(call: FunctionCall): string {
-    const { function_name: name, children, order_bys: order } = call
-    const [first, second, third] = children
-    const token = this.#written.tokenOf(call)
+    return this.#asOperator(call) ?? this.#asEquivalent(call) ?? this.#asCall(call)
+  }
+
+  #asOperator(call: FunctionCall): string | undefined {
+    const { function_name: name, children } = call
+    const [first, second] = children
     if (call.is_operator && children.length === 1) return `${name}(${this.text(first!)})`
     if (call.is_operator && children.length === 2)
       return `(${this.text(first!)} ${name} ${this.text(second!)})`
-    if (name === 'factorial' && isSign(token, '!')) return `((${this.text(first!)})!)`
+    if (name === 'factorial' && isSign(this.#written.tokenOf(call), '!')) return `((${this.text(first!)})!)`
+    return undefined
+  }
+
+  /** Some calls are named after another expression with the same value. */
+  #asEquivalent(call: FunctionCall): string | undefined {
+    const { function_name: name, children, order_bys: order } = call
+    const [first, second, third] = children
     if (name === 'if' && children.length === 3) return this.text(caseWhen(first!, second!, third!))
     if (name === 'count' && first?.class === 'STAR' && !first.columns)
       return this.text({ ...call, function_name: 'count_star', children: [] })
+    // The planner's tree has this call in place of a parameter.
     if (name === 'getvariable' && !this.isAsWritten) return `$${parameterOf(call)}`
-    // list(a ORDER BY a) was named as a list_sort of list(a).
-    const [key, otherKey] = order.orders
-    if (
-      name === 'list' &&
-      key &&
-      !otherKey &&
-      folded(this.text(key.expression)) === folded(listText(children, this))
-    ) {
+    // list(a ORDER BY a DESC NULLS LAST) → list_sort(list(a), 'DESCENDING', 'NULLS LAST')
+    const key = name === 'list' && order.orders.length === 1 ? order.orders[0] : undefined
+    if (key && folded(this.text(key.expression)) === folded(listText(children, this))) {
       const unsorted = this.text({ ...call, order_bys: { ...order, orders: [] } })
       return `list_sort(${unsorted}, ${literal(key.type)}, ${literal(key.null_order)})`
     }
+    return undefined
+  }
+
+  #asCall(call: FunctionCall): string {
+    const { function_name: name, children, order_bys: order } = call
+    const isWithinGroup = order.orders.length > 0 && children.length === 0
     const schema = isSpecialSyntax(call, this.#written) ? 'main' : call.schema
     return [
       [call.catalog, schema, name].filter(Boolean).map(quotedIfNeeded).join('.'),
       `(${call.distinct ? 'DISTINCT ' : ''}${this.#arguments(call).join(', ')}`,
-      key && children.length === 0 ? ') WITHIN GROUP (' : '',
+      isWithinGroup ? ') WITHIN GROUP (' : '',
       `${orderText(order.orders, this)})`,
       call.filter ? ` FILTER (WHERE ${this.text(call.filter)})` : '',
       call.export_state ? ' EXPORT_STATE' : '',
@@ -235,22 +252,23 @@ export class ItemPrinter implements ExpressionPrinter {
 
   #arguments(call: FunctionCall): string[] {
     const { function_name: name, children } = call
-    const isMadeUp = (each: Expression): boolean => this.#written.indexOf(each) === undefined
-    // EXTRACT(years FROM d) has the arguments 'year' and d.
+    // EXTRACT(years FROM d) → main.date_part('year', d)
     if (name === 'date_part' && isWord(this.#written.tokenOf(call), 'extract')) {
       const isQuoted = this.#written.tokenOf(call, 2)?.kind !== 'word'
-      const [, unit] = (!isQuoted && UNITS.exec(folded(String(constantValue(children[0]))))) || []
+      const unit = isQuoted ? undefined : UNITS.exec(folded(String(constantValue(children[0]))))?.[1]
       return [this.text(unit ? constant(unit) : children[0]!), this.text(children[1]!)]
     }
-    // SUBSTRING(s FOR n) has the arguments s, 1 and CAST(n AS INTEGER).
+    // SUBSTRING(s FOR n) → main."substring"(s, 1, CAST(n AS INTEGER))
     if (name === 'substring' && children.length === 3 && isWord(this.#written.tokenOf(call), name)) {
       const [text, start, length] = children.map(each => this.text(each))
-      if (start === '1' && isMadeUp(children[1]!)) return [text!, start, `CAST(${length} AS INTEGER)`]
+      if (start === '1' && this.#isAdded(children[1]!)) return [text!, start, `CAST(${length} AS INTEGER)`]
       return [text!, start!, length!]
     }
+    // MAP {1: 2} → main."map"(main.list_value(1), main.list_value(2))
     if (name === 'map' && isSpecialSyntax(call, this.#written))
       return children.map(each => `main.${this.text(each)}`)
     return children.map(each => {
+      // Once it has been printed and parsed, struct_pack(a) is struct_pack(a := a).
       const label = name === 'struct_pack' && this.#spelling === 'reparsed' ? itemName(each) : each.alias
       return (label && `${quotedIfNeeded(label)} := `) + this.text(each)
     })
@@ -273,12 +291,14 @@ export class ItemPrinter implements ExpressionPrinter {
   }
 
   #frame({ start, end, start_expr: from, end_expr: to, exclude_clause: excluded }: WindowCall): string {
+    // The default frame is left out.
     if (start === 'UNBOUNDED_PRECEDING' && end === 'CURRENT_ROW_RANGE' && excluded === 'NO_OTHER') return ''
-    // A bound is named like EXPR_PRECEDING_ROWS, or has no unit if it is unbounded.
+    // A bound's kind is two words and a unit, as in EXPR_PRECEDING_ROWS or CURRENT_ROW_RANGE. UNBOUNDED_FOLLOWING has no unit.
     const unit = end.split('_')[2] ?? start.split('_')[2] ?? 'ROWS'
     const bound = (kind: string, offset: Expression | null): string => {
-      const [first, second] = kind.split('_')
-      return `${clauseText('', offset, this) || first} ${second}`
+      // The offset takes the place of the word EXPR.
+      const [firstWord, secondWord] = kind.split('_')
+      return `${clauseText('', offset, this) || firstWord} ${secondWord}`
     }
     const exclusion = excluded === 'NO_OTHER' ? '' : ` EXCLUDE ${excluded.replace('_', ' ')}`
     return ` ${unit} BETWEEN ${bound(start, from)} AND ${bound(end, to)}${exclusion}`
