@@ -15,7 +15,7 @@ import type {
   Value,
 } from './closure-graph.ts'
 import { packageName } from './packages/package-files.ts'
-import type { SymbolValue } from './value-shape.ts'
+import type { SymbolValue } from './symbol-value.ts'
 
 /**
  * The binary format of closures in plans: a version, the root and the nodes, with each value as a tag and its content.
@@ -114,7 +114,9 @@ function placesOf(nodes: readonly Node[]): PackagePlace[] {
 }
 
 function readPlace(reader: ClosureReader, nodes: readonly Node[]): void {
-  const [node, root, name] = [nodes[reader.count()], reader.string(), reader.string()]
+  const node = nodes[reader.count()]
+  const root = reader.string()
+  const name = reader.string()
   checkPlace(root, name)
   if (node?.kind === 'package') node.place = { root, file: name }
   else if (node?.kind === 'function') (node.roots ??= new Map()).set(name, root)
@@ -426,7 +428,9 @@ function readNode(reader: ClosureReader, nodes: number): Node {
 
 /** Validates the name and subpath, because they become part of a path under `node_modules`. */
 function readPackage(reader: ClosureReader): Node {
-  const [name, version, subpath] = [reader.string(), reader.string(), reader.string()]
+  const name = reader.string()
+  const version = reader.string()
+  const subpath = reader.string()
   if (packageName(name) !== name) throw new RangeError(`a package called ${name}`)
   if (!/^\.(\/|$)/.test(subpath) || /(^|\/)\.\.(\/|$)/.test(subpath))
     throw new RangeError(`a part ${subpath} of a package`)

@@ -3,7 +3,7 @@ import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 import type { PackageReference } from './packages/package-exports.ts'
 import type { ImportedName } from './worker-modules.ts'
 import type { PackageDependency } from './package-dependency.ts'
-import type { SymbolValue } from './value-shape.ts'
+import type { SymbolValue } from './symbol-value.ts'
 
 /**
  * A captured closure as plain data: a table of nodes, and values that point into it. Only capture creates function

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual, types } from 'node:util'
-import { truncateToFit } from '../base/printable.ts'
 import { isTemporal } from '../base/values/temporal.ts'
 import { withoutCounters } from './coverage-counters.ts'
 
@@ -9,7 +8,7 @@ export function isObject(value: unknown): value is object {
   return (typeof value === 'object' && value !== null) || typeof value === 'function'
 }
 
-/** A function's source, as tasks run it. */
+/** A function's source as tasks run it, without the counters that a coverage tool has inserted. */
 export function textOf(fn: Function): string {
   return withoutCounters(Function.prototype.toString.call(fn))
 }
@@ -50,17 +49,21 @@ export function isRow(value: object): boolean {
   return !Object.values(Object.getOwnPropertyDescriptors(value)).some(({ value }) => isObject(value))
 }
 
-/** Whether a value is a module namespace, or what a compiler or bundler puts in its place. */
+/**
+ * Whether a value is a module namespace, as `import * as lib` gives, or what a compiler or bundler puts in its place.
+ * @param variable The name that holds it in the compiled code. Vite generates `__vite_ssr_import_0__`, and esbuild `import_lib`.
+ */
 export function isNamespace(variable: string, value: unknown): value is object {
   if (!isObject(value)) return false
   if (types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)) return true
-  // In CommonJS, compilers mark exports with one of these. A frozen object only looks like that.
-  const isFixed = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
+  const isReadOnly = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
   if (types.isProxy(value)) return false
-  if (!['__esModule', 'default'].some(isFixed))
+  // In CommonJS, compilers mark exports with one of these read-only properties.
+  if (!['__esModule', 'default'].some(isReadOnly))
     return isBabelNamespace(value) || isMockedModule(variable, value)
   // Turbopack seals its namespaces.
   if (Object.getOwnPropertyDescriptor(value, Symbol.toStringTag)?.value === 'Module') return true
+  // In a frozen object all properties are read-only, so there the mark proves nothing.
   return variable.startsWith('import_') || (typeof value === 'object' && Object.isExtensible(value))
 }
 
@@ -72,11 +75,11 @@ function isBabelNamespace(value: object): boolean {
   return names.length > 0 && names.every(name => Object.hasOwn(exports, name))
 }
 
-/** What the factory of `jest.mock()` returns has no mark, so only the names that tsc and Babel give an import show it. */
+/** What the factory of `jest.mock()` returns has no mark, so only the variable's name shows it: tsc's `lib_1`, or Babel's `_lib`. */
 function isMockedModule(variable: string, value: object): boolean {
   if (!('jest' in import.meta) || !/^_|_\d+$/.test(variable) || !holdsMock(value, MOCK_DEPTH_MAX))
     return false
-  // A method may need the other members.
+  // A method that uses `this` may need the other members, so the object must be kept whole.
   return !plainValuesOf(value).some(
     each => typeof each === 'function' && !isMock(each) && /^(?!class\b).*\bthis\b/s.test(textOf(each)),
   )
@@ -99,56 +102,9 @@ export function viewName(view: ArrayBufferView): string {
   return types.isDataView(view) ? 'DataView' : String(Reflect.get(typedArray, Symbol.toStringTag, view))
 }
 
-/** Avoids enumerating the indexes, which is slow. */
+/** Whether a view has properties besides its items. Listing a typed array's keys is slow, so it is compared with a fresh view. */
 export function isViewWithProperties(view: ArrayBufferView): boolean {
   return types.isTypedArray(view) ? !isDeepStrictEqual(view, view.subarray()) : Object.keys(view).length > 0
 }
 
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object
-
-export interface SymbolValue {
-  kind: 'symbol'
-  key: string
-  wellKnown: boolean
-}
-
-/** Serializes a registered or well-known symbol; undefined for a unique one. */
-export function symbolValue(symbol: symbol): SymbolValue | undefined {
-  const key = Symbol.keyFor(symbol)
-  if (key !== undefined) return { kind: 'symbol', key, wellKnown: false }
-  const name = symbol === Reflect.get(Symbol, 'metadata') ? 'metadata' : wellKnownSymbols.get(symbol)
-  return name === undefined ? undefined : { kind: 'symbol', key: name, wellKnown: true }
-}
-
-/** Finds the symbol of a name. @throws RangeError for a well-known name that this engine does not have */
-export function symbolOf({ key, wellKnown }: SymbolValue): symbol {
-  if (!wellKnown) return Symbol.for(key)
-  // A polyfill may define it after this file has loaded.
-  const late: unknown = key === 'metadata' && Reflect.get(Symbol, key)
-  if (typeof late === 'symbol') return late
-  for (const [symbol, name] of wellKnownSymbols) if (name === key) return symbol
-  throw new RangeError(`no symbol Symbol.${key}`)
-}
-
-const wellKnownSymbols = new Map<symbol, string>()
-for (const name of Object.getOwnPropertyNames(Symbol)) {
-  const value: unknown = Reflect.get(Symbol, name)
-  if (typeof value === 'symbol') wellKnownSymbols.set(value, name)
-}
-
-/** Formats one path segment: ".name", "[0]", "["odd key"]". */
-export function pathStep(key: string | symbol): string {
-  if (typeof key === 'symbol') return `[${String(key)}]`
-  return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${shortly(key)}]`
-}
-
-/** Formats a map key, truncated for a message. */
-export function shortly(key: unknown): string {
-  const text = typeof key === 'string' ? JSON.stringify(key) : isObject(key) ? '…' : String(key)
-  return truncateToFit(text, 40)
-}
-
-/** Joins path segments, with " > " before each variable of a nested function. */
-export function joinPath(steps: readonly string[]): string {
-  return steps.map((step, i) => (i === 0 || /^[.[]/.test(step) ? step : ` > ${step}`)).join('')
-}

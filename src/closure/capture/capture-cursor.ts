@@ -1,7 +1,7 @@
 import type { SourceLocation } from '../closure-graph.ts'
 import { closureLimits } from '../config.ts'
 import { refusal, type CaptureSite } from './refusal.ts'
-import { joinPath } from '../value-shape.ts'
+import { joinPath } from './value-path.ts'
 
 /** One segment of the path from the root function to a value. Paths are linked lists that share their prefixes. */
 interface Step {

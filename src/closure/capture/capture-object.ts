@@ -3,7 +3,9 @@ import type { Node, ObjectParts, Property, Value } from '../closure-graph.ts'
 import { isCopiedByMember } from '../imported-values.ts'
 import { describeUnserializable, rebuildable } from '../native-objects.ts'
 import { packagesInBytes, type PackageDependency } from '../package-dependency.ts'
-import { ownConstructor, pathStep, shortly, viewName, type SymbolValue } from '../value-shape.ts'
+import type { SymbolValue } from '../symbol-value.ts'
+import { ownConstructor, viewName } from '../value-shape.ts'
+import { pathStep, shortKey } from './value-path.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import { isDefaultPrototype, type CaptureOrigins } from './capture-origins.ts'
 import { isLiveAccessor, keysOfNative, keysOfView, namedKeys, ownKeys } from './own-properties.ts'
@@ -53,7 +55,7 @@ export class ObjectCapturer {
       for (const [key, item] of Map.prototype.entries.call(value)) {
         entries.push([
           this.#cursor.within('.keys()', () => this.#graph.value(key)),
-          this.#cursor.within(`.get(${shortly(key)})`, () => this.#graph.value(item)),
+          this.#cursor.within(`.get(${shortKey(key)})`, () => this.#graph.value(item)),
         ])
       }
       return { kind: 'map', entries, ...this.#parts(value, 'Map') }

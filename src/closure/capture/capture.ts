@@ -13,7 +13,8 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { SharedHandle } from '../shared-handle.ts'
-import { isObject, isRow, ownConstructor, symbolValue, type SymbolValue } from '../value-shape.ts'
+import { symbolValue, type SymbolValue } from '../symbol-value.ts'
+import { isObject, isRow, ownConstructor } from '../value-shape.ts'
 
 /**
  * *Capturing* converts a function to plain data: its source and, recursively, the current values of the variables that

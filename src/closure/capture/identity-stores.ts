@@ -1,7 +1,8 @@
 import { types } from 'node:util'
 import { inspector } from '../function-inspector.ts'
 import { scopeVariables } from '../packages/scope-variables.ts'
-import { isObject, symbolValue } from '../value-shape.ts'
+import { symbolValue } from '../symbol-value.ts'
+import { isObject } from '../value-shape.ts'
 import { packageOf } from './capture-origins.ts'
 
 /** A place where a class may keep state by the identity of an object or a symbol. A copy of its instances would lack that state. */

@@ -1,6 +1,7 @@
 import { hasRenamedMethods, privateMembersOf } from './private-members.ts'
 import { inspector, isNodeScript } from '../function-inspector.ts'
-import { ownConstructor, symbolValue, textOf } from '../value-shape.ts'
+import { symbolValue } from '../symbol-value.ts'
+import { ownConstructor, textOf } from '../value-shape.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import { isDefaultPrototype, packageOf, type CaptureOrigins } from './capture-origins.ts'
 import { identityStoresOf, storeOfPart, type IdentityStore } from './identity-stores.ts'

@@ -4,7 +4,8 @@ import { inspector, type InspectedLocation } from '../function-inspector.ts'
 import { accessOf } from '../state/access.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { isPlainData } from './plain-data.ts'
-import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../value-shape.ts'
+import { symbolValue } from '../symbol-value.ts'
+import { isNativeText, isViewWithProperties, textOf } from '../value-shape.ts'
 
 /** Selects the own properties to serialize: those that constructing the copy does not create. */
 

@@ -19,7 +19,8 @@ import { rebuildable } from '../native-objects.ts'
 import { threadPackages } from '../packages/packages.ts'
 import { withQuickParsing } from './parsing-calls.ts'
 import type { SharedPort } from '../shared-handle.ts'
-import { isObject, symbolOf } from '../value-shape.ts'
+import { symbolOf } from '../symbol-value.ts'
+import { isObject } from '../value-shape.ts'
 
 /**
  * Rebuilds a function from the output of `encodeClosure`; a worker's task runner calls it for the closures of a plan.
