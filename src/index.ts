@@ -7,6 +7,7 @@
 
 import { acceptMainRealm } from './base/process/realm.ts'
 
+// Jest loads Shoal into a `node:vm` context, where `instanceof` would not recognize Node's own errors and promises.
 acceptMainRealm()
 
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'

@@ -7,6 +7,12 @@ import type { QueryPool } from './query-pool.ts'
 import type { Answer, QueryListener, RunningQuery } from './query-process.ts'
 import type { ResultCache } from './result-cache.ts'
 
+/**
+ * Starts queries for a peer's HTTP and PostgreSQL servers. Each runs in a child process, which gets a `Query`: the client's
+ * `Question`, such as a statement or a preview of a file, with the client's rights and the way to the mesh.
+ * A *reader* is a user who may only query certain tables. Its queries are logged, and are cancelled if it is removed.
+ */
+
 /** How often the running query of a reader checks that the reader still exists. */
 const RECHECK_MS = 1_000
 const LOG_MESSAGE = "a reader's query"
@@ -27,6 +33,7 @@ export interface SqlParts extends QueryService {
   log: Logger
 }
 
+/** The client of a query. `onAsk` answers what the query's process asks of the server while it runs. */
 export interface Requester extends Pick<QueryListener, 'onAsk'> {
   /** It may neither change anything nor see internal paths. */
   isRestricted: boolean
@@ -35,13 +42,13 @@ export interface Requester extends Pick<QueryListener, 'onAsk'> {
   signal: AbortSignal
 }
 
-/** Keeps a query process ready, which this question warms up. It resolves when the first one is. */
+/** Keeps a query process ready from now on. A new one runs this question to warm up. Resolves when the first has done so. */
 export async function keepWarm({ queries, addresses, meshKey }: SqlParts, question: Question): Promise<void> {
   const terms = { isRestricted: true, reader: undefined, reportsInputs: false }
   await queries.keepWarm(() => ({ question, ...terms, peers: addresses(), meshKey: meshKey() }))
 }
 
-/** Like `startQuery`, but takes the result of an equal request if that is still valid. That needs no slot. */
+/** Like `startQuery`, but reuses the result of an equal request if that is still valid, without waiting for a process. */
 export async function startCachedQuery(
   parts: SqlParts,
   requester: Requester,
@@ -58,12 +65,17 @@ export async function startCachedQuery(
     onHit: notes => {
       if (reader === undefined) return
       if (readers?.has(reader) !== true) throw removedReader(reader)
+      // The notes are the lines that the query logged when it ran.
       for (const text of notes) log.info({ reader: reader.name, text, cached: true }, LOG_MESSAGE)
     },
   })
 }
 
-/** Waits for a query process, and starts the query that `read` gives then. @throws BUSY, ACCESS_DENIED */
+/**
+ * Waits for a query process, and starts the query.
+ * @param read Called only after the wait, so that waiting requests hold no bodies in memory.
+ * @throws BUSY, ACCESS_DENIED
+ */
 export async function startQuery(
   parts: SqlParts,
   requester: Requester,
@@ -87,7 +99,7 @@ export async function startQuery(
   }
   const checked = async (): Promise<Query> => {
     const ready = await query()
-    // A peer that is cut off would not know of a removal.
+    // This peer's list of readers may lack a removal, above all if the peer is cut off from the mesh.
     await readers?.catchUp(signal)
     recheck()
     return ready

@@ -8,7 +8,8 @@ import type { UnpackFailure, UnpackRequest } from './unpack-worker.ts'
  */
 export class UnpackThread implements AsyncDisposable {
   #worker: Worker | undefined
-  #ended: UnpackFailure
+  /** Set once the thread has exited. It is not restarted, so all later requests fail with this. */
+  #exitFailure: UnpackFailure
   readonly #waiting: ((failure: UnpackFailure) => void)[] = []
   readonly #signal: AbortSignal
   readonly #stop = (): void => void this.#worker?.terminate()
@@ -18,10 +19,10 @@ export class UnpackThread implements AsyncDisposable {
     signal.addEventListener('abort', this.#stop, { once: true })
   }
 
-  /** @throws the reason of the signal */
+  /** @returns why the request failed, or undefined if it succeeded @throws the reason of the signal */
   async run(request: UnpackRequest): Promise<UnpackFailure> {
     this.#signal.throwIfAborted()
-    if (this.#ended !== undefined) return this.#ended
+    if (this.#exitFailure !== undefined) return this.#exitFailure
     const { promise, resolve } = Promise.withResolvers<UnpackFailure>()
     this.#worker ??= this.#start()
     this.#waiting.push(resolve)
@@ -37,8 +38,8 @@ export class UnpackThread implements AsyncDisposable {
     worker.on('message', (failure: UnpackFailure) => this.#waiting.shift()?.(failure))
     worker.on('error', (error: Error) => (reason += `: ${error.message}`))
     worker.on('exit', () => {
-      this.#ended = { reason, isDiskError: true, isDiskFull: false }
-      for (const resolve of this.#waiting.splice(0)) resolve(this.#ended)
+      this.#exitFailure = { reason, isDiskError: true, isDiskFull: false }
+      for (const resolve of this.#waiting.splice(0)) resolve(this.#exitFailure)
     })
     return worker
   }

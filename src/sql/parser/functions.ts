@@ -10,17 +10,22 @@ import {
 } from './tree.ts'
 import { argumentsOf, calledName, isCall } from './nodes.ts'
 
+/** A function as `duckdb_functions()` lists it. Only a macro has a definition. */
 type Listed = [name: string, type: string, isVolatile: boolean | null, definition: string | null]
 
 export const RANDOM_FUNCTIONS: ReadonlySet<string> = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
 
-/** Of the functions that are constant within a query, those with arguments read only settings that all tasks share. */
+/**
+ * Each task runs its own DuckDB query, so a function that is only consistent within one, such as `now()`, is volatile here.
+ * Those with arguments, such as `year(t)`, read only settings that all tasks share.
+ */
 const IS_VOLATILE = `stability = 'VOLATILE' OR (stability = 'CONSISTENT_WITHIN_QUERY' AND len(parameters) = 0)`
 
-let known: Functions | undefined
+let builtIns: Functions | undefined
 
 /** Classifies functions from DuckDB's catalog, and the SELECTs that call them. */
 export class Functions {
+  /** Those that are nothing else. `range`, for example, is also a scalar function. */
   readonly tableFunctions: ReadonlySet<string>
   readonly #listed: readonly Listed[]
   readonly #aggregates: ReadonlySet<string>
@@ -32,8 +37,9 @@ export class Functions {
     const named = (is: (row: Listed) => boolean): Set<string> =>
       new Set(listed.filter(is).map(([name]) => name))
     const macros = listed.filter(([, type]) => type === 'macro')
-    const others = named(([, type]) => !type.startsWith('table'))
-    this.tableFunctions = named(([name]) => !others.has(name))
+    const nonTable = named(([, type]) => !type.startsWith('table'))
+    this.tableFunctions = named(([name]) => !nonTable.has(name))
+    // `current_timestamp` is a keyword, which the catalog lacks, but which macros such as `ago` use.
     this.#volatile = withCallers(
       named(([, , isVolatile]) => isVolatile === true).add('current_timestamp'),
       macros,
@@ -41,24 +47,26 @@ export class Functions {
     this.#unnesting = withCallers(new Set(['unnest', 'unlist']), macros)
     this.#aggregates = withCallers(
       named(([, type]) => type === 'aggregate'),
+      // An aggregate in a macro's own subquery does not group the caller's rows.
       macros.filter(([, , , definition]) => definition?.includes('SELECT') === false),
     )
   }
 
-  /** DuckDB's own are cached per process, because listing them takes about 100 ms. A udf is pure unless it is volatile. */
+  /** DuckDB's functions, and the binder's volatile udfs. The former are cached per process, as listing them takes about 100 ms. */
   static async of({ database, udfs }: Binder): Promise<Functions> {
-    // DuckDB lists udfs like its own. Names that users chose are checked against this list before they are defined.
+    // The cached list must have no udfs, which DuckDB lists like its own functions. Generated names begin with `__udf`.
+    // A name that a user chose is checked against this list before it is defined, so the list is cached by then.
     const sql =
       `SELECT DISTINCT function_name, function_type, ${IS_VOLATILE}, macro_definition FROM duckdb_functions() ` +
       `WHERE function_type <> 'pragma' AND NOT starts_with(function_name, '__udf')`
-    known ??= new Functions(await database.rows<Listed>(sql))
+    builtIns ??= new Functions(await database.rows<Listed>(sql))
     const added = udfs.flatMap(({ name, isVolatile }): Listed[] =>
       isVolatile ? [[name, 'scalar', true, null]] : [],
     )
-    return added.length === 0 ? known : new Functions([...known.#listed, ...added])
+    return added.length === 0 ? builtIns : new Functions([...builtIns.#listed, ...added])
   }
 
-  /** Classifies the calls of this tree only. Operators and parameters need no list. */
+  /** Like `of`, but valid for this tree only: it skips the listing if the tree has only operators and parameters (`getvariable`). */
   static async calledIn(tree: Query, binder: Binder): Promise<Functions> {
     const isPlain = (each: Expression): boolean =>
       each.class !== 'FUNCTION' || each.is_operator || each.function_name === 'getvariable'
@@ -100,6 +108,7 @@ export class Functions {
   isLinear(query: Query): boolean {
     if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
       return false
+    // A random value follows from a seed and the row's number, which depends on the other rows.
     if (ownExpressions([query.select_list, query.where_clause]).some(isRandomCall)) return false
     return query.sample === null && !this.isGrouped(query) && windowsOf(query).length === 0
   }

@@ -4,8 +4,14 @@ import type { FileResolver } from '../../rdd/plan/ports/job-runner.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
 import { CHECKPOINTS, decodeRecord, recordName, sessionOf, type CheckpointHead } from './checkpoint-record.ts'
 import { checkpointPath, holderOf, loadCheckpoint, revokeLease, sequencesOf } from './checkpoint-store.ts'
+import type { CheckpointState } from './checkpoint.machine.ts'
 import { waitingFiles } from './files/unprocessed.ts'
 import { waitingVersions } from './waiting-versions.ts'
+
+/**
+ * Lists and removes streams. A stream reads a growing source in batches. All that is stored of it is its checkpoint: a
+ * directory of numbered records, which one program at a time holds by a lease.
+ */
 
 const LISTED_FILES_MAX = 20
 const LISTED_OFFSETS_MAX = 100
@@ -52,11 +58,6 @@ export interface StreamStatus {
 
 /** Sorted by name. One checkpoint is in memory at a time. */
 export async function listStreams(files: FileResolver, options: AbortOptions): Promise<StreamStatus[]> {
-  const addHolder = async (stream: StreamStatus, head: CheckpointHead): Promise<void> => {
-    const holder = await holderOf(files, stream.name, head, options)
-    if (holder === undefined || (await files.store.hasSessionEnded?.(head.lease, options))) return
-    stream.holder = holder.run === undefined ? `process ${holder.pid} on ${holder.host}` : `run ${holder.run}`
-  }
   const entries = await files.store.list(CHECKPOINTS, options)
   const streams = entries.filter(entry => entry.isDirectory).map(({ name }): StreamStatus => ({ name }))
   const holders: Promise<void>[] = []
@@ -64,28 +65,10 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
     const fail = (error: unknown): void => void (stream.error = toWire(error).message)
     const state = await loadCheckpoint(files, stream.name, options).catch(fail)
     if (state === undefined) continue
-    const { source, batch, doneMs, unfinished, remaining, recent = [], offsets } = state.head
-    stream.id = state.head.id
-    stream.source = shownPath(source.name)
-    if (doneMs !== undefined) stream.lastBatch = { number: batch - 1, doneMs }
-    stream.recentBatches = recent.map(({ session: _session, ...figures }) => figures)
-    stream.sessions = [...new Set([...recent.map(({ session }) => session), sessionOf(state.head)])]
-    if (offsets !== undefined)
-      stream.offsets = offsets.filter(({ isGone }) => !isGone).slice(0, LISTED_OFFSETS_MAX)
-    const bad = [...state.excluded.values()].filter(({ status }) => status === 'bad')
-    if (source.kind === 'files') stream.badFiles = bad.length
-    if (bad.length > 0)
-      stream.someBadFiles = bad.slice(-LISTED_FILES_MAX).map(({ path, reason = '' }) => ({ path, reason }))
-    // Each check waits for the next renewal of a session, so they run together.
-    holders.push(addHolder(stream, state.head).catch(fail))
-    // The name comes from a stored file, so it must not direct this process to its own disk or to S3.
-    const isCurrent = (source.kind === 'files' || source.kind === 'table') && source.name.startsWith('/')
-    const unit = UNITS[source.kind]
-    const recorded = unfinished === undefined ? remaining : unfinished.size + unfinished.remaining
-    const countWaiting = (): Promise<number> =>
-      unit === 'file' ? waitingFiles(files, state, options) : waitingVersions(files, state.head, options)
-    const count = isCurrent ? await countWaiting().catch(fail) : recorded
-    if (count !== undefined) stream.backlog = { count, unit, isCurrent }
+    addProgress(stream, state)
+    // Each of these may wait for a program's next heartbeat, so they run together.
+    holders.push(addHolder(stream, files, state.head, options).catch(fail))
+    await addBacklog(stream, files, state, options).catch(fail)
   }
   await Promise.all(holders)
   for (const { name, ...run } of (await files.store.failedStreams?.(options)) ?? []) {
@@ -94,6 +77,52 @@ export async function listStreams(files: FileResolver, options: AbortOptions): P
   }
   options.signal?.throwIfAborted()
   return streams
+}
+
+/** Adds what the checkpoint itself records. */
+function addProgress(stream: StreamStatus, { head, excluded }: CheckpointState): void {
+  const { source, batch, doneMs, recent = [], offsets } = head
+  stream.id = head.id
+  stream.source = shownPath(source.name)
+  if (doneMs !== undefined) stream.lastBatch = { number: batch - 1, doneMs }
+  stream.recentBatches = recent.map(({ session: _session, ...figures }) => figures)
+  stream.sessions = [...new Set([...recent.map(({ session }) => session), sessionOf(head)])]
+  if (offsets !== undefined)
+    stream.offsets = offsets.filter(({ isGone }) => !isGone).slice(0, LISTED_OFFSETS_MAX)
+  const bad = [...excluded.values()].filter(({ status }) => status === 'bad')
+  if (source.kind === 'files') stream.badFiles = bad.length
+  if (bad.length > 0)
+    stream.someBadFiles = bad.slice(-LISTED_FILES_MAX).map(({ path, reason = '' }) => ({ path, reason }))
+}
+
+/** A program that has died leaves its lease behind, but is not shown as the holder. */
+async function addHolder(
+  stream: StreamStatus,
+  files: FileResolver,
+  head: CheckpointHead,
+  options: AbortOptions,
+): Promise<void> {
+  const holder = await holderOf(files, stream.name, head, options)
+  if (holder === undefined || (await files.store.hasSessionEnded?.(head.lease, options))) return
+  stream.holder = holder.run === undefined ? `process ${holder.pid} on ${holder.host}` : `run ${holder.run}`
+}
+
+/** Counts what waits in a source within the mesh. For other sources, it takes the count that the last batch recorded. */
+async function addBacklog(
+  stream: StreamStatus,
+  files: FileResolver,
+  state: CheckpointState,
+  options: AbortOptions,
+): Promise<void> {
+  const { source, unfinished, remaining } = state.head
+  // The name comes from a stored file, so it must not direct this process to its own disk or to S3.
+  const isCurrent = (source.kind === 'files' || source.kind === 'table') && source.name.startsWith('/')
+  const unit = UNITS[source.kind]
+  const recorded = unfinished === undefined ? remaining : unfinished.size + unfinished.remaining
+  const countWaiting = (): Promise<number> =>
+    unit === 'file' ? waitingFiles(files, state, options) : waitingVersions(files, state.head, options)
+  const count = isCurrent ? await countWaiting() : recorded
+  if (count !== undefined) stream.backlog = { count, unit, isCurrent }
 }
 
 /** @throws NOT_FOUND, CHECKPOINT_HELD */

@@ -60,17 +60,19 @@ export function corruptPartition(reason: string): ShoalError<'KEPT_DAMAGED'> {
 /**
  * Caches one partition while `BranchRunner` computes it: in the peer's memory while that has capacity, then on its
  * disk, as the storage level allows. If neither has room, the rows go to a spill file that the attempt reads once. A
- * partition of any size can thus be computed in one pass; only a local checkpoint fails with CACHE_FULL.
+ * partition of any size can thus be computed in one pass. Only a local checkpoint, whose level is `pinned`, fails with
+ * CACHE_FULL, because it cannot be computed again.
  */
 export class PartitionWriter {
   readonly #ports: CachePorts
   readonly #key: CacheKey
   readonly #level: CacheLevel
   readonly #spill: TaskSpill
-  #tier: 'memory' | 'disk' | 'scratch'
+  /** Where all chunks so far are. It only moves to the right, and `spill` is outside the cache. */
+  #tier: 'memory' | 'disk' | 'spill'
   readonly #chunks: Uint8Array<SharedArrayBuffer>[] = []
   #file: SpillFile | undefined
-  #scratch: SpilledChunks | undefined
+  #spilled: SpilledChunks | undefined
   #sizeBytes = 0
   #fileBytes = 0
   #checksum: number | undefined
@@ -103,13 +105,13 @@ export class PartitionWriter {
   /** Passes the partition to the peer's cache. Returns all chunks, cached or not. */
   store(): Iterable<Uint8Array> {
     const key = { ...this.#key, checksum: this.#checksum }
-    const { sizeBytes, file } = { sizeBytes: this.#sizeBytes, file: this.#file }
+    const sizeBytes = this.#sizeBytes
     if (this.#tier === 'memory') {
       this.#ports.put({ ...key, level: this.#level, sizeBytes, chunks: this.#chunks })
       return this.#chunks
     }
-    if (this.#tier === 'scratch') return this.#scratchChunks()
-    const path = (file ?? this.#ports.openFile()).seal()
+    if (this.#tier === 'spill') return this.#readSpill()
+    const path = (this.#file ?? this.#ports.openFile()).seal()
     this.#file = undefined
     const cached = { ...key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
     this.#ports.put(cached)
@@ -134,30 +136,19 @@ export class PartitionWriter {
       }
       this.#tier = 'disk'
       for (const earlier of this.#chunks.splice(0)) await this.#write(earlier)
-      await this.#ports.reserve('memory', this.#key, 0)
+      await this.#release('memory')
     }
     await this.#write(chunk)
   }
 
   async #write(chunk: Uint8Array): Promise<void> {
     const bytes = FRAME_HEAD_BYTES + chunk.length
-    if (
-      this.#tier === 'disk' &&
-      !(this.#level.disk && (await this.#ports.reserve('disk', this.#key, bytes)))
-    ) {
-      if (this.#level.pinned === true) throw this.#cacheFull()
-      const cached = this.#file
-      this.#tier = 'scratch'
-      this.#file = undefined
-      if (cached !== undefined) {
-        for (const earlier of framedChunks((start, end) => cached.read(start, end), this.#fileBytes))
-          this.#writeScratch(earlier)
-        cached.close()
-        await this.#ports.reserve('disk', this.#key, 0)
-      }
+    if (this.#tier === 'disk') {
+      const hasRoom = this.#level.disk && (await this.#ports.reserve('disk', this.#key, bytes))
+      if (!hasRoom) await this.#moveToSpill()
     }
-    if (this.#tier === 'scratch') {
-      this.#writeScratch(chunk)
+    if (this.#tier === 'spill') {
+      this.#writeSpill(chunk)
       return
     }
     this.#file ??= this.#ports.openFile()
@@ -166,15 +157,32 @@ export class PartitionWriter {
     this.#fileBytes += bytes
   }
 
-  #writeScratch(chunk: Uint8Array): void {
-    this.#scratch ??= new SpilledChunks(this.#spill)
-    this.#scratch.append(chunk)
+  /** Gives up caching the partition. @throws CACHE_FULL */
+  async #moveToSpill(): Promise<void> {
+    if (this.#level.pinned === true) throw this.#cacheFull()
+    const file = this.#file
+    this.#tier = 'spill'
+    this.#file = undefined
+    if (file === undefined) return
+    for (const earlier of framedChunks((start, end) => file.read(start, end), this.#fileBytes))
+      this.#writeSpill(earlier)
+    file.close()
+    await this.#release('disk')
   }
 
-  *#scratchChunks(): Generator<Uint8Array, void, undefined> {
-    if (this.#scratch === undefined) return
-    yield* this.#scratch
-    this.#spill.close(this.#scratch.file)
+  async #release(tier: 'memory' | 'disk'): Promise<void> {
+    await this.#ports.reserve(tier, this.#key, 0)
+  }
+
+  #writeSpill(chunk: Uint8Array): void {
+    this.#spilled ??= new SpilledChunks(this.#spill)
+    this.#spilled.append(chunk)
+  }
+
+  *#readSpill(): Generator<Uint8Array, void, undefined> {
+    if (this.#spilled === undefined) return
+    yield* this.#spilled
+    this.#spill.close(this.#spilled.file)
   }
 
   #cacheFull(): ShoalError<'CACHE_FULL'> {
