@@ -43,13 +43,18 @@ export class MirrorGuard {
     const recorded = this.#recorded
     const isSame =
       recorded !== undefined && isSameServer(recorded, present) && hasSameTables(recorded, present)
-    // The option accepts both changes, so the error names both.
+    // The option accepts all changes, so the error names each that is known. Policies are known only once the rows are read.
     const reasons: string[] = []
     if (recorded !== undefined && !isSame) reasons.push(otherSource(recorded, present))
     const newlySecured = present.secured.filter(name => recorded?.secured?.includes(name) === false)
     if (newlySecured.length > 0)
       reasons.push(
         `would lose the rows that row security has begun to hide in ${printable(newlySecured.join(', '))}: give BYPASSRLS to ${READING_ROLE}`,
+      )
+    const changed = withOtherPolicies(recorded?.policies, present.policies)
+    if (changed.length > 0)
+      reasons.push(
+        `would lose the rows that row security now hides in ${printable(changed.join(', '))}, because the role, a policy or a setting that it reads has changed: undo that`,
       )
     this.#refuse(reasons)
     return origin.parse({
@@ -80,6 +85,11 @@ export class MirrorGuard {
 function addressesToRecord(recorded: string[], present: string[]): string[] {
   if (present.every(address => recorded.includes(address))) return recorded
   return [...new Set([...present, ...recorded])].slice(0, CONNECTOR.originAddressesMax)
+}
+
+/** The tables that have policies in both origins, and not the same. */
+function withOtherPolicies(recorded: Origin['policies'] = {}, present: Origin['policies'] = {}): string[] {
+  return Object.keys(present).filter(name => name in recorded && recorded[name] !== present[name])
 }
 
 function otherSource(recorded: KnownOrigin, present: KnownOrigin): string {

@@ -1,14 +1,9 @@
 import { hash } from 'node:crypto'
 import { z } from 'zod'
-import { orUndefined } from '../../../base/fallbacks.ts'
-import { printable } from '../../../base/printable.ts'
-import { MIRROR_ORIGIN } from '../../delta/log/properties.ts'
-import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { postgresFailed } from '../connection/failures.ts'
 import type { SourceSnapshot } from '../source-snapshot.ts'
-import { origin, READ, type Origin, type PresentOrigin } from './mirror-origin.ts'
+import { READ, type PresentOrigin } from './mirror-origin.ts'
 
-/** Notices when row security shows a mirror other rows than before, although the source's rows are the same. */
+/** Describes the row security of a source, which can show a mirror other rows than before although the source's are the same. */
 
 /**
  * The tables with row security, each with what decides which rows are visible: the role, the policies for reading that apply to it or
@@ -43,18 +38,4 @@ export async function withPolicies(present: PresentOrigin, snapshot: SourceSnaps
     secured: secured.map(({ name }) => name),
     policies: Object.fromEntries(secured.map(({ name, rules }) => [name, hash('sha256', rules)])),
   }
-}
-
-/** @throws POSTGRES_FAILED if the mirror has recorded other policies for a table */
-export function checkPolicies(target: string, mirror: Snapshot, { policies = {} }: Origin): void {
-  const json = mirror.metadata.configuration[MIRROR_ORIGIN]
-  const recorded = orUndefined(() => origin.parse(JSON.parse(json ?? '')))?.policies ?? {}
-  const changed = Object.keys(policies).filter(name => name in recorded && recorded[name] !== policies[name])
-  if (changed.length === 0) return
-  throw postgresFailed(
-    target,
-    `${mirror.path} would lose the rows that row security now hides in ${printable(changed.join(', '))}, because the role, ` +
-      'a policy or a setting that it reads has changed: undo that. If the change is intended, pass replace: true in one call',
-    { transient: false },
-  )
 }

@@ -23,7 +23,7 @@ import { CONNECTOR } from '../config.ts'
 import { Extract } from '../extract.ts'
 import { MirrorGuard } from './mirror-guard.ts'
 import { originOf } from './mirror-origin.ts'
-import { checkPolicies, withPolicies } from './mirror-policies.ts'
+import { withPolicies } from './mirror-policies.ts'
 import {
   lastChange,
   POSITION_KEY,
@@ -166,7 +166,6 @@ class Refresh implements Disposable {
       this.#fetchSince(last, snapshot, guard),
     )
     const { rows, rowCount, changes, columns, position, declared, origin } = read
-    if (this.#table !== undefined && !replace) checkPolicies(selection.target, this.#table, origin)
 
     const recorded = this.#table?.metadata.configuration ?? {}
     const properties = Object.entries({

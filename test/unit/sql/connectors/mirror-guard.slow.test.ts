@@ -82,7 +82,7 @@ describe.runIf(testsPostgres)('a refresh that would lose the rows of a mirror', 
     expect([await refresh({ replace: true }), await refresh()]).toEqual([[2], [2]])
 
     await run('drop policy few on orders')
-    expect(await refusal()).toContain('would lose all its rows, which row security may hide')
+    expect(await refusal()).toContain('row security now hides in public.orders')
     expect([await refresh({ replace: true }), await refresh()]).toEqual([[], []])
   })
 
