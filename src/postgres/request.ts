@@ -76,8 +76,6 @@ export interface QueryRequest {
   versions: TableVersions | undefined
   /** The log time as of which a REPEATABLE READ transaction reads the other tables. */
   snapshotMs?: number | undefined
-  /** The start of the transaction, for a query in PostgreSQL's dialect that reads the clock. */
-  startMs?: number | undefined
 }
 
 /** A stored table or view, as the catalog shows it. */
@@ -109,4 +107,6 @@ export type MeshQuestion =
 export interface CatalogQuestion {
   request: QueryRequest
   tables: CatalogTable[]
+  /** The start of the transaction, which `now()` returns. @default it reads the clock */
+  startMs?: number | undefined
 }

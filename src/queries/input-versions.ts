@@ -7,6 +7,7 @@ const QUARTER_HOUR_MS = 900_000
 
 /** What the peer knows at one moment. */
 export interface Present {
+  /** What `now()` returns to the request, which may be the start of its transaction. */
   nowMs: number
   revisionOf(path: string): string | undefined
 }

@@ -22,6 +22,8 @@ export interface Query {
   isRestricted: boolean
   /** Also limits it to queries of some tables. */
   reader: ListedReader | undefined
+  /** The start of its transaction, which `now()` returns. @default it reads the clock */
+  startMs?: number | undefined
   /** Set if its result may be cached. */
   reportsInputs: boolean
   /** Multiaddrs of the peer. */

@@ -3,6 +3,7 @@ import { KeptConnection, peerFilesOf, type Mesh } from '../node/index.ts'
 import { shortenedText } from '../node/shorten-error.ts'
 import { QueryFiles, type SqlOptions, type StatementResult } from '../sql/client.ts'
 import {
+  fixClock,
   hasUsedView,
   isWord,
   limitJobs,
@@ -70,10 +71,15 @@ export class QueryScope {
     return this.#query.reader !== undefined
   }
 
+  /** The start of the request's transaction. An answer that uses it other than through SQL must forbid caching. */
+  get startMs(): number | undefined {
+    return this.#query.startMs
+  }
+
   /** @param jobGroup Does not apply to a reader, whose jobs are grouped under its name. */
   async attach(jobGroup?: string): Promise<Mesh> {
     if (this.#mesh !== undefined) return this.#mesh
-    const { peers, meshKey, isRestricted, reader } = this.#query
+    const { peers, meshKey, isRestricted, reader, startMs } = this.#query
     const onWarning = (text: string): void => (reader ? this.note(text) : this.#warn(shortenedText(text)))
     this.#mesh = await connection.attach({
       peers,
@@ -91,6 +97,7 @@ export class QueryScope {
       unfetchedBytes: SQL_API.unfetchedBytes,
       hasNoAttempts: !this.#mayAttempt,
     })
+    if (startMs !== undefined) fixClock(this.#mesh, startMs)
     if (reader) restrictToTables(this.#mesh, reader.tables)
     if (this.#query.reportsInputs)
       watchInputs(this.#mesh, input => raceAbort(this.#report(input), this.signal))

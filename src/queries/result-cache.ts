@@ -14,6 +14,8 @@ type Revisions = Pick<Peer['revisions'], 'of' | 'catchUp'>
 export interface CacheRequest {
   /** Covers all that decides the answer, except for the query's inputs. */
   key: string
+  /** The start of its transaction, which decides the date that it reads. @default it reads the clock */
+  startMs?: number | undefined
   /** It must abort when the answer is no longer read. */
   signal: AbortSignal
   start: StartRun
@@ -46,7 +48,7 @@ export class ResultCache {
     const hasCaughtUp = await this.#catchUp(signal)
     signal.throwIfAborted()
     if (!hasCaughtUp) return await this.#runAlone(request)
-    const present = this.#present()
+    const present = this.#present(request)
     const cached = this.#results.get(key)
     if (cached !== undefined && areCurrent(cached.versions, present)) return this.#serve(cached, request)
     this.#results.delete(key)
@@ -54,7 +56,8 @@ export class ResultCache {
     if (run === undefined || run.isFull || !areCurrent(run.versions, present))
       return await this.#runShared(request)
     const shared = await run.wait(signal)
-    return shared === undefined ? await this.#runAlone(request) : this.#serve(shared, request)
+    if (shared === undefined || hasOtherDate(shared, present)) return await this.#runAlone(request)
+    return this.#serve(shared, request)
   }
 
   /** A peer that is cut off would not know of a commit. Its query process may still reach the leader through another. */
@@ -66,8 +69,8 @@ export class ResultCache {
     )
   }
 
-  #present(): Present {
-    return { nowMs: Date.now(), revisionOf: path => this.#revisions.of(path) }
+  #present({ startMs }: CacheRequest): Present {
+    return { nowMs: startMs ?? Date.now(), revisionOf: path => this.#revisions.of(path) }
   }
 
   #serve({ bytes, warnings, notes }: WholeResult, { onHit }: CacheRequest): Answer {
@@ -81,9 +84,10 @@ export class ResultCache {
     return start(signal)
   }
 
-  #runShared({ key, start, signal }: CacheRequest): Promise<Answer> {
+  #runShared(request: CacheRequest): Promise<Answer> {
+    const { key, start, signal } = request
     this.counts.miss++
-    const run = new SharedRun(start, signal, () => this.#present())
+    const run = new SharedRun(start, signal, () => this.#present(request))
     this.#runs.set(key, run)
     const settle = (result?: WholeResult): void => {
       if (this.#runs.get(key) !== run) return
@@ -93,6 +97,12 @@ export class ResultCache {
     run.result.then(settle, () => settle())
     return run.answer()
   }
+}
+
+/** A run may turn out to need the date after a request of another transaction has joined it. */
+function hasOtherDate({ versions }: WholeResult, present: Present): boolean {
+  const dates = versions.filter(({ input }) => input.kind === 'date')
+  return !areCurrent(dates, present)
 }
 
 function sizeOf({ bytes, ...texts }: WholeResult): number {

@@ -38,6 +38,8 @@ export interface Requester extends Pick<QueryListener, 'onAsk'> {
   /** It may neither change anything nor see internal paths. */
   isRestricted: boolean
   reader?: Reader | undefined
+  /** The start of its transaction, which `now()` returns. @default the query reads the clock */
+  startMs?: number | undefined
   /** Cancels the query. It must abort when the result is no longer read. */
   signal: AbortSignal
 }
@@ -55,11 +57,12 @@ export async function startCachedQuery(
   question: Question,
 ): Promise<Answer> {
   const { results, readers, log } = parts
-  const { isRestricted, reader, signal } = requester
+  const { isRestricted, reader, startMs, signal } = requester
   const read = async (): Promise<Question> => question
   if (results === undefined) return await startQuery(parts, requester, read)
   return await results.answer({
     key: hash('sha256', serialize([question, isRestricted, reader])),
+    startMs,
     signal,
     start: (stop, listener) => startQuery(parts, { ...requester, signal: stop }, read, listener),
     onHit: notes => {
@@ -83,11 +86,12 @@ export async function startQuery(
   listener?: QueryListener,
 ): Promise<RunningQuery> {
   const { queries, addresses, meshKey, readers, log } = parts
-  const { isRestricted, reader, signal, onAsk } = requester
+  const { isRestricted, reader, startMs, signal, onAsk } = requester
   const query = async (): Promise<Query> => ({
     question: await read(),
     isRestricted,
     reader: reader && { name: reader.name, tables: reader.tables },
+    startMs,
     reportsInputs: listener?.onInput !== undefined,
     peers: addresses(),
     meshKey: meshKey(),

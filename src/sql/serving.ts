@@ -7,6 +7,7 @@ export {
   type ResolvedTables,
 } from './api/served/resolved-tables.ts'
 export {
+  fixClock,
   fixVersions,
   hasUsedView,
   limitJobs,
@@ -25,6 +26,7 @@ export type { Collation, SourceColumn } from './delta/log/source-types.ts'
 export { collationKey } from './duckdb/collation-key.ts'
 export { jsonText } from './duckdb/values/json-value.ts'
 export { zonedText } from './duckdb/values/value-text.ts'
+export { STATEMENT_CLOCK } from './parser/clocks.ts'
 export { isSpecialSyntax, windowName } from './parser/names/item-printer.ts'
 export { WrittenText } from './parser/names/written-text.ts'
 export { untypedParameter } from './parser/binding/parameter-types.ts'

@@ -2,7 +2,7 @@ import type { PGlite } from '@electric-sql/pglite'
 import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
 import { DATABASES, POSTGRES, type Dialect } from '../config.ts'
 import { failure } from '../errors.ts'
-import { extendedQuery, openPglite, readReply } from '../pglite/backend.ts'
+import { beginAt, extendedQuery, openPglite, readReply } from '../pglite/backend.ts'
 import { ANSWER, type CatalogQuestion, type CatalogTable, type QueryRequest } from '../request.ts'
 import { copyData } from '../values/copy-rows.ts'
 import { jsonMessage, message } from '../wire/encoding.ts'
@@ -48,13 +48,13 @@ export class CatalogDatabase {
     return new CatalogDatabase(database, role)
   }
 
-  async answer({ request, tables }: CatalogQuestion): Promise<Buffer> {
+  async answer({ request, tables, startMs }: CatalogQuestion): Promise<Buffer> {
     await this.#refresh(tables)
     await this.#nameDatabases(request.query.dialect)
-    await this.#database.exec('BEGIN READ ONLY')
+    beginAt(this.#database, startMs)
     try {
       await this.#database.exec(
-        `SET LOCAL TimeZone = ${literal(request.timeZone)}; SET LOCAL SESSION AUTHORIZATION ${this.#role}`,
+        `SET TRANSACTION READ ONLY; SET LOCAL TimeZone = ${literal(request.timeZone)}; SET LOCAL SESSION AUTHORIZATION ${this.#role}`,
       )
       const reply = await this.#database.execProtocolRaw(
         extendedQuery(request.query.sql, request.parameters, request.binding),

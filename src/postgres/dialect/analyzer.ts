@@ -2,7 +2,7 @@ import type { PGlite } from '@electric-sql/pglite'
 import { identifier, literal } from '../../sql/duckdb/sql-text.ts'
 import { DATABASES } from '../config.ts'
 import { failure } from '../errors.ts'
-import { extendedQuery, openPglite, readReply, runScript } from '../pglite/backend.ts'
+import { beginAt, extendedQuery, openPglite, readReply, runScript } from '../pglite/backend.ts'
 import type { BoundValue, Description, InputZones } from '../request.ts'
 import { binaryItems } from '../values/arrays.ts'
 import { textOfBinary } from '../values/binary.ts'
@@ -25,6 +25,8 @@ export interface TranslationRequest {
   values: readonly BoundValue[] | undefined
   inputZones: InputZones
   tables: readonly DeclaredTable[]
+  /** The time that a literal such as `'now'` means. @default the present */
+  startMs?: number | undefined
 }
 
 export interface Translation {
@@ -62,7 +64,8 @@ export class Analyzer implements AsyncDisposable {
   }
 
   /** One at a time. @throws PostgresError */
-  async translate({ sql, parameters, values, inputZones, tables }: TranslationRequest): Promise<Translation> {
+  async translate(request: TranslationRequest): Promise<Translation> {
+    const { sql, parameters, values, inputZones, tables, startMs } = request
     const { ownTypes, collations, ...schema } = await this.#schemas.of(tables)
     // Any other could be a type or table of another user, which an error would then name.
     const given = parameters.map(oid =>
@@ -72,9 +75,10 @@ export class Analyzer implements AsyncDisposable {
     )
     const declared = new Map(schema.oids.map((oid, at) => [oid, tables[at]!]))
     try {
+      beginAt(this.#database, startMs)
       await runScript(
         this.#database,
-        `BEGIN; ALTER SCHEMA ${schema.name} RENAME TO public;
+        `ALTER SCHEMA ${schema.name} RENAME TO public;
         SET LOCAL TimeZone = ${literal(inputZones.literals)}; SET LOCAL debug_print_parse = on`,
       )
       const { tree, description: analyzed } = await this.#analyze(sql, given, 0).catch((error: unknown) => {

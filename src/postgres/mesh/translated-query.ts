@@ -8,7 +8,6 @@ import { isSign, isWord, tokensOf, type Token } from '../../sql/parser/text/toke
 import { resolveTables, startBoundRows, withoutLine, type ResolvedTables } from '../../sql/serving.ts'
 import { POSTGRES } from '../config.ts'
 import type { Translation, TranslationRequest } from '../dialect/analyzer.ts'
-import { atStartTime } from '../statements/transaction-clock.ts'
 import { errorFields, failure, PostgresError, SQLSTATE, type ErrorFields } from '../errors.ts'
 import { ANSWER, type Field, type QueryRequest } from '../request.ts'
 import { characters, possibleTables } from '../statements/query-text.ts'
@@ -44,11 +43,7 @@ export class TranslatedQuery {
     if (query === undefined) return { description, csv: undefined }
     const texts = new Map(query.texts.map((text, at) => [`c${at + 1}`, text]))
     const textOf = ({ name }: TypedColumn): string => texts.get(name)!
-    const { startMs } = this.#request
-    // No other transaction would ask for this result.
-    if (startMs !== undefined) this.#scope.forbidCaching()
-    const sql = startMs === undefined ? query.sql : atStartTime(query.sql, startMs)
-    const table = tables.query(sql, this.#request.query.sql)
+    const table = tables.query(query.sql, this.#request.query.sql)
     const { csv } = await startBoundRows(table, async () => {}, textOf, this.#scope.signal)
     return { description, csv }
   }
@@ -112,6 +107,7 @@ export class TranslatedQuery {
       values,
       inputZones,
       tables,
+      startMs: isTimeless ? undefined : this.#scope.startMs,
     }
     const bytes = serialize(question)
     const key = JSON.stringify([this.#scope.readerName, hash('sha256', bytes)])

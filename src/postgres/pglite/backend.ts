@@ -36,6 +36,21 @@ export async function runScript(database: PGlite, sql: string): Promise<void> {
   readReply(await database.execProtocolRaw(message('Q', cstring(sql))), { endsWith: 'C' })
 }
 
+/**
+ * Begins a transaction in which `now()` and `'today'` have the given time. PostgreSQL has no
+ * setting for that, so this replaces the clock that PGlite reads. The call is synchronous, so no other code sees that clock.
+ * @throws PostgresError
+ */
+export function beginAt(database: PGlite, startMs = Date.now()): void {
+  const { now } = Date
+  Date.now = () => startMs
+  try {
+    readReply(database.execProtocolRawSync(message('Q', cstring('BEGIN'))), { endsWith: 'C' })
+  } finally {
+    Date.now = now
+  }
+}
+
 /** Unlike a simple query, it cannot have a second statement. Without a binding, it is neither planned nor executed. */
 export function extendedQuery(sql: string, parameters: readonly number[], binding?: Binding): Buffer {
   const unnamed = cstring('')

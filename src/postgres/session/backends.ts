@@ -68,11 +68,15 @@ export class Backends {
     )
   }
 
-  /** @param signal Covers only the start. Disposing of the result cancels the query. */
-  async start(request: QueryRequest, signal: AbortSignal): Promise<AnswerStream> {
-    if (request.query.route === 'mesh') return await this.#askMesh({ kind: 'query', request }, signal)
+  /**
+   * @param signal Covers only the start. Disposing of the result cancels the query.
+   * @param startMs What `now()` returns. It is not in the request, because that is the key of a cached result.
+   */
+  async start(request: QueryRequest, signal: AbortSignal, startMs?: number): Promise<AnswerStream> {
+    if (request.query.route === 'mesh')
+      return await this.#askMesh({ kind: 'query', request }, signal, startMs)
     const tables = await this.#tables(request.query.dialect, signal)
-    return this.streamOf(await this.#parts.catalogs.ask(this.#reader, { request, tables }, signal))
+    return this.streamOf(await this.#parts.catalogs.ask(this.#reader, { request, tables, startMs }, signal))
   }
 
   /** For an answer that is complete. */
@@ -95,11 +99,12 @@ export class Backends {
     return tables
   }
 
-  async #askMesh(request: MeshQuestion, signal: AbortSignal): Promise<AnswerStream> {
+  async #askMesh(request: MeshQuestion, signal: AbortSignal, startMs?: number): Promise<AnswerStream> {
     const stop = new AbortController()
     const requester: Requester = {
       isRestricted: true,
       reader: this.#reader,
+      startMs,
       signal: stop.signal,
       onAsk: (question, ended) => this.#parts.analyzer.ask(this.#reader?.name, question, ended),
     }

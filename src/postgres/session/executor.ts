@@ -1,4 +1,3 @@
-import { needsStartTime } from '../statements/transaction-clock.ts'
 import { failure, PostgresError, SQLSTATE } from '../errors.ts'
 import {
   formatAt,
@@ -215,24 +214,18 @@ export class Executor {
     if (portal.rows !== undefined) return portal.rows
     const { prepared, binding } = portal
     const { statement } = prepared
-    const { backends } = this.#parts
+    const { state, backends } = this.#parts
     if (statement.kind === 'local')
       return (portal.rows = backends.streamOf(localRow(statement.items, binding, this.#parts)))
     if (!('query' in statement)) throw failure('unknownCursor', 'this portal has no rows')
     const copy = statement.kind === 'copy' ? statement.options : undefined
     const versions = portal.versions ?? (await this.#onQuery())
     const { query } = statement
-    const startMs = this.#startTimeFor(query)
-    const request = { query, binding, copy, startMs, ...this.#context(prepared, versions, portal) }
-    portal.rows = await backends.start(request, this.#signal)
+    const startMs = query.dialect === 'postgres' ? state.onStatement(Date.now()) : undefined
+    const request = { query, binding, copy, ...this.#context(prepared, versions, portal) }
+    portal.rows = await backends.start(request, this.#signal, startMs)
     remember(prepared, await portal.rows.head<QueryHead>(this.#signal), versions)
     return portal.rows
-  }
-
-  #startTimeFor({ dialect, sql }: QueryText): number | undefined {
-    const nowMs = Date.now()
-    const startMs = this.#parts.state.onStatement(nowMs)
-    return dialect === 'postgres' && needsStartTime(sql, startMs, nowMs) ? startMs : undefined
   }
 
   /** The first query of a REPEATABLE READ transaction takes its snapshot. */

@@ -83,9 +83,9 @@ export const AFTER_BINDING: readonly BindingPass[] = [
 ]
 
 /** `now()` becomes `'2026-03-02 14:30:00+00'::TIMESTAMPTZ`. */
-async function pinClocks({ tree, schemas, binder, clocks }: DeclaredQuery): Promise<void> {
+async function pinClocks({ tree, spec, schemas, binder, clocks }: DeclaredQuery): Promise<void> {
   const names = [...schemas.values()].flat().map(({ name }) => folded(name))
-  await pinCurrentTime(tree, new Set(names), binder, clocks)
+  await pinCurrentTime(tree, new Set(names), binder, clocks, spec.environment.connection.startMs)
 }
 
 /** `TRY(f(x))` becomes `TRY(__udf_try_f(…))`, because TRY refuses the udf itself. */

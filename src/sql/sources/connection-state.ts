@@ -15,6 +15,8 @@ export interface ConnectionState extends WriteState {
   fixedVersions: FixedVersions | undefined
   /** The log time of that transaction's first query. Later commits are hidden from it. */
   fixedAtMs?: number | undefined
+  /** The start of a transaction, which its queries get from `now()` and the like. Otherwise each reads the clock. */
+  startMs?: number | undefined
   /** Set if results may be cached, because the cache must know which changes invalidate them. */
   inputListener: InputListener | undefined
   /** The Delta tables that each stored result was computed from, by the result's path. */

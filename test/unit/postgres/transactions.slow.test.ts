@@ -1,6 +1,8 @@
-import { beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { POSTGRES } from '../../../src/postgres/config.ts'
+import { SessionState } from '../../../src/postgres/session/session-state.machine.ts'
 import { SQL_API } from '../../../src/queries/config.ts'
+import { ResultCache } from '../../../src/queries/result-cache.ts'
 import { testsPostgres, usePostgres } from '../../support/postgres-server.ts'
 import { connectTo, override, useListener } from '../../support/postgres/use-listener.ts'
 
@@ -205,6 +207,63 @@ test('in shoal_pg, the clock stands still during a transaction, except for state
   expect(await values('select now() > $1::timestamptz', [first[0]])).toEqual(['t'])
   await values('commit')
   expect(await values(clocks)).not.toEqual(await values(clocks))
+})
+
+describe('in shoal_pg, a transaction that began on an earlier day', () => {
+  const START = '2024-02-29 23:30:00.25+00'
+
+  /** Setting the clock of this process back would also affect the peer. */
+  async function begunEarlier() {
+    const connection = await connectTo(server.url(), 'shoal_pg')
+    const clock = vi.spyOn(SessionState.prototype, 'onStatement')
+    clock.mockImplementationOnce(function (this: SessionState) {
+      return this.onStatement(Date.parse(START))
+    })
+    await connection.values('begin')
+    clock.mockRestore()
+    return connection
+  }
+
+  test('has that time in stored views, in literals and in the catalog', async () => {
+    await execute(`create view clocks as select now() as a, current_timestamp as b, transaction_timestamp() as c,
+        current_date as d, today() as e, localtimestamp as f, current_localtimestamp() as g, localtime as h,
+        current_localtime() as i, current_time::text as j, get_current_time()::text as k`)
+    const { values } = await begunEarlier()
+    await values(`set timezone = 'Asia/Tokyo'`)
+    const [day, time] = ['2024-03-01', '08:30:00.25']
+    const [local, instant] = [`${day} ${time}`, `${day} ${time}+09`]
+    expect
+      .soft(await values('select * from clocks'))
+      .toEqual([instant, instant, instant, day, day, local, local, time, time, `${time}+09`, `${time}+09`])
+    expect
+      .soft(await values(`select 'now'::timestamptz, date 'today', $1::date`, ['yesterday']))
+      .toEqual([instant, day, '2024-02-29'])
+    expect
+      .soft(await values(`select now(), statement_timestamp() > '2025-01-01' from pg_class limit 1`))
+      .toEqual([instant, 't'])
+  })
+
+  test('shares cached results with later ones, unless they depend on the date', async () => {
+    const [earlier, other] = [await begunEarlier(), await begunEarlier()]
+    const later = await connectTo(server.url(), 'shoal_pg')
+    await execute('create view dated as select current_date as day')
+    const answer = vi.spyOn(ResultCache.prototype, 'answer')
+    onTestFinished(() => answer.mockRestore())
+    const ask = async ({ values }: typeof later, sql: string) => {
+      const hits = (): number => answer.mock.contexts[0].counts.hit
+      const before = hits()
+      const [value] = await values(sql)
+      return [value, hits() > before ? 'hit' : 'miss']
+    }
+    await later.values('select max(n) from numbers')
+    expect(await ask(earlier, 'select max(n) from numbers')).toEqual(['249', 'hit'])
+    for (const sql of ['select current_date', 'select day from dated']) {
+      expect.soft(await ask(earlier, sql)).toEqual(['2024-02-29', 'miss'])
+      expect.soft(await ask(other, sql)).toEqual(['2024-02-29', 'hit'])
+      expect.soft(await ask(later, sql)).toEqual([expect.not.stringContaining('2024'), 'miss'])
+      expect.soft(await ask(earlier, sql)).toEqual(['2024-02-29', 'miss'])
+    }
+  })
 })
 
 describe.runIf(testsPostgres)('postgres_fdw', () => {

@@ -21,10 +21,10 @@ function setUp() {
     }
     return { pieces: pieces(), warnings: [] }
   }
-  const ask = async (key = 'key') => {
+  const ask = async (key = 'key', startMs?: number) => {
     const client = new AbortController()
     const got = cache
-      .answer({ key, signal: client.signal, start, onHit() {} })
+      .answer({ key, startMs, signal: client.signal, start, onHit() {} })
       .then(({ pieces }) => text(pieces))
       .catch(error => error.message)
     await setImmediate()
@@ -50,6 +50,21 @@ test('a request joins a run only while the tables that it has read are unchanged
   expect(await answers(requests)).toEqual(['old', 'old', 'old', 'new'])
   expect(await answers([await ask()])).toEqual(['new'])
   expect(runs).toHaveLength(2)
+})
+
+test('a request that joins a run does not get the date of another transaction', async () => {
+  const { runs, ask } = setUp()
+  const midnightMs = Date.parse('2026-03-02T00:00Z')
+  const requests = [
+    await ask('key', midnightMs - 1),
+    await ask('key', midnightMs - 2),
+    await ask('key', midnightMs),
+  ]
+  runs[0].read({ kind: 'date' })
+  runs[0].end('March 1')
+  await setImmediate()
+  runs[1]?.end('March 2')
+  expect(await answers(requests)).toEqual(['March 1', 'March 1', 'March 2'])
 })
 
 test.for([0, 1])('a run continues when request %i leaves', async leaver => {

@@ -59,6 +59,11 @@ export function fixVersions(context: SqlContext, versions: FixedVersions, atMs?:
   connection.fixedAtMs = atMs
 }
 
+/** Makes `now()` and the like return the start of a transaction, in a context's queries and in their views. */
+export function fixClock(context: SqlContext, startMs: number): void {
+  environmentOf(context).connection.startMs = startMs
+}
+
 export async function resultShape(table: Table, text: string, signal: AbortSignal): Promise<ResultShape> {
   return await inspect(table, signal, query => shapeOf(query, text))
 }

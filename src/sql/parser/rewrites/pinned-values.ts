@@ -1,6 +1,6 @@
 import { folded, literal } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../binding/binder.ts'
-import { clockText } from '../clocks.ts'
+import { clockInTransaction, clockText } from '../clocks.ts'
 import {
   argumentsOf,
   bareName,
@@ -75,12 +75,14 @@ export async function pinChangingNames(
  * Folds `now()` and the like into constants, so that all tasks agree.
  * @param columns Folded names of table columns.
  * @param pinned The values and types that earlier queries of the statement have read. New ones are added.
+ * @param startMs The start of the transaction, if there is one.
  */
 export async function pinCurrentTime(
   query: Query,
   columns: ReadonlySet<string>,
   binder: Binder,
   pinned: Map<string, [string, string]>,
+  startMs: number | undefined,
 ): Promise<void> {
   const all = expressionsIn(query)
   const aliases = new Set(all.filter(each => each.alias !== bareName(each)).map(({ alias }) => folded(alias)))
@@ -89,7 +91,9 @@ export async function pinCurrentTime(
     return text !== undefined && (each.class === 'FUNCTION' || !(columns.has(text) || aliases.has(text)))
   })
   if (clocks.length === 0) return
-  const items = clocks.map(clockText).map(text => `[(${text})::VARCHAR, typeof(${text})]`)
+  const items = clocks
+    .map(clock => (startMs === undefined ? clockText(clock) : clockInTransaction(clock, startMs)))
+    .map(sql => `[(${sql})::VARCHAR, typeof(${sql})]`)
   const [read] = await binder.database.rows<[string, string][]>(`SELECT ${items.join(', ')}`)
   for (const [index, clock] of clocks.entries()) {
     const text = clockText(clock)!

@@ -1,3 +1,4 @@
+import { STATEMENT_CLOCK } from '../../../../sql/serving.ts'
 import { unlessNull } from '../../values/checks.ts'
 import { cast, Value } from '../../values/value.ts'
 import { aggregateRule, directRule, infix, rule, type Print, type Rule } from '../rule.ts'
@@ -40,8 +41,7 @@ const commuted: Print = ({ name, type, call }, a, b) => call(name, [b, a], type)
 export const TIMES: readonly Rule[] = [
   // The clock
   rule('now current_timestamp transaction_timestamp', '', () => 'now()'),
-  // Under this name, `atStartTime` leaves it alone.
-  rule('statement_timestamp', '', () => 'get_current_timestamp()'),
+  rule('statement_timestamp', '', () => STATEMENT_CLOCK),
   rule('current_date', '', () => TODAY),
   rule('localtimestamp localtime', '', ({ type }) => cast(cast('now()', 'timestamp'), type)),
 
