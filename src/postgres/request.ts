@@ -1,7 +1,10 @@
 import type { FixedVersion, MirrorFacts } from '../sql/serving.ts'
 import type { Dialect } from './config.ts'
 
-/** What a session asks of a query process or a catalog process, and what they answer. */
+/**
+ * What a client's session asks of the peer's child processes, and what they answer. A query process runs queries on the mesh's
+ * tables. A catalog process answers those of `pg_catalog` and `information_schema`, with an embedded PostgreSQL.
+ */
 
 /** A column of a result. */
 export interface Field {
@@ -17,6 +20,7 @@ export interface Description {
   fields: Field[]
 }
 
+/** The version at which each table is read, so that the queries of a transaction see the same rows. */
 export type TableVersions = [directory: string, version: FixedVersion][]
 
 /** What precedes the rows of a query. */
@@ -44,6 +48,7 @@ export interface CopyOptions {
 
 /** A query within a client's text. */
 export interface QueryText {
+  /** Whether a query process or a catalog process answers it. */
   route: 'mesh' | 'catalog'
   dialect: Dialect
   sql: string
@@ -65,7 +70,7 @@ export interface InputZones {
 
 export interface QueryRequest {
   query: QueryText
-  /** 0, or a missing entry, asks for inference. */
+  /** The OID of each parameter's type. 0, or a missing entry, asks for inference. */
   parameters: number[]
   timeZone: string
   inputZones: InputZones
@@ -74,7 +79,7 @@ export interface QueryRequest {
   copy: CopyOptions | undefined
   /** Those that a REPEATABLE READ transaction or a cursor has read so far. */
   versions: TableVersions | undefined
-  /** The log time as of which a REPEATABLE READ transaction reads the other tables. */
+  /** The time, by the clock of the mesh's log, as of which a REPEATABLE READ transaction reads the other tables. */
   snapshotMs?: number | undefined
 }
 
@@ -82,7 +87,7 @@ export interface QueryRequest {
 export interface CatalogTable {
   name: string
   type: 'table' | 'view'
-  /** Only PostgreSQL's dialect has the facts of mirrors. */
+  /** A table that mirrors one of PostgreSQL also has its source's types and key here, but only in PostgreSQL's dialect. */
   columns: ({ name: string; type: string; isRequired: boolean } & MirrorFacts)[]
 }
 

@@ -3,6 +3,12 @@ import type { Declarations, OwnType } from '../../values/declarations.ts'
 import { enumConstant } from './source-types.ts'
 import { STAND_IN_PREFIX, type Value } from './value.ts'
 
+/**
+ * A mirror is a table that copies one of PostgreSQL. Its columns may have types that are not built in: enums, and types such as
+ * `citext`, for which a domain over text is a *stand-in*. Each has two OIDs. The analyzer, an embedded PostgreSQL that resolves a
+ * query's names and types, assigns one when it creates the type. Clients see another, which is the same in every process.
+ */
+
 /** The OIDs that the analyzer's PostgreSQL has given to an enum or a stand-in. */
 export interface TypeOids {
   oid: number
@@ -22,7 +28,7 @@ export class OwnTypes {
     this.#entries = declarations.types.map((type, at) => ({ ...oids[at]!, type }))
   }
 
-  /** The `type` of their values, by the analyzer's OIDs. PostgreSQL tells enums apart, so the rules need not. */
+  /** Their names for the translation, by the analyzer's OIDs. All enums have one name, since the analyzer has told them apart. */
   get names(): [number, string][] {
     return this.#entries.flatMap(({ oid, arrayOid, type }): [number, string][] => [
       [oid, valueType(type)],
@@ -50,13 +56,13 @@ export class OwnTypes {
     return enumConstant(type, type.labels![labelOids.indexOf(oid)]!)
   }
 
-  /** Other OIDs stay as they are. */
+  /** Converts an OID of the analyzer to the one that clients see. Those of other types stay as they are. */
   toClient(oid: number): number {
     const own = this.find(oid)
     return own === undefined ? oid : own.type.oid + Number(own.isArray)
   }
 
-  /** Undefined unless it is one of these types. */
+  /** The reverse of `toClient`. Undefined unless it is one of these types. */
   fromClient(oid: number): number | undefined {
     const entry = this.#entries.find(({ type }) => type.oid === oid || type.oid + 1 === oid)
     return entry && (entry.type.oid === oid ? entry.oid : entry.arrayOid)
