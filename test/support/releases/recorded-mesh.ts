@@ -48,6 +48,38 @@ function testRecordedMesh(release: string): void {
   describe.each(['before', 'after'] as const)('state written %s the Raft snapshot', when => {
     const { txns, jobId, runId, password, timedPassword } = recorded[when]
 
+    if (minor >= 9) {
+      test('views of a table, a path, a view and files keep their columns and meanings', async () => {
+        expect(await query(`from ${when}_of_table`)).toEqual([{ number: 1, kind: 'pike' }])
+        expect(await query(`from ${when}_of_path`)).toEqual([{ town: 'Oslo', 'len(tags)': 2 }])
+        expect(await query(`from ${when}_of_view where kind = 'Pike'`)).toEqual([{ kind: 'PIKE' }])
+        const inTokyo = mesh.sql(`from ${when}_of_files`, { integers: 'number', timeZone: 'Asia/Tokyo' })
+        expect(await inTokyo.collect()).toEqual([{ hour: 23 }])
+      })
+
+      test('nested columns keep their types, and a column of only nulls takes its first', async () => {
+        const row = { id: 1, tags: ['a', 'b'], place: { town: 'Oslo', at: [59.5, 10.5] }, later: null }
+        const next = { ...row, id: 2, later: 2.5 }
+        await mesh.parallelize([next]).saveAsTable(`${when}_nested`, { mode: 'append' })
+        expect(await query(`from ${when}_nested order by id`)).toEqual([row, next])
+        expect(await valuesOf(`(select lists['a'][1].n from ${when}_maps)`)).toEqual([1])
+      })
+
+      test("a mirror sorts each column by its source's collation", async () => {
+        const url = await stored.succeed('postgres', 'url')
+        const { client } = await connectTo(url.stdout.trim())
+        const { rows } = await client.query(
+          `select string_agg(code, '' order by name) as names, string_agg(code, '' order by code) as codes from ${when}_people`,
+        )
+        expect(rows).toEqual([{ names: 'AdZ', codes: 'AZd' }])
+      })
+
+      test('a submitted stream starts again, and loads a new file but not a renamed one', async () => {
+        await mesh.fs.put(`/${when}/feed/second.jsonl`, '{"id":2}\n')
+        await expect.poll(() => valuesOf(`${when}_feed`), { timeout: 120_000 }).toEqual([1, 2])
+      })
+    }
+
     if (minor >= 8) {
       test('a temporary member returns as one, and neither votes nor stores data', async () => {
         const name = when === 'before' ? 't1' : 't2'
