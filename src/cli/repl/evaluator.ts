@@ -53,6 +53,7 @@ export class Evaluator {
     let timer: NodeJS.Timeout | undefined
     let isInterrupted = false
     for (const name of shadowed) shadows.declare(name)
+    for (const use of prepared.globalUses) shadows.recordGlobalUse(use)
     recordAssignments(prepared.assignments)
     registerCell(file, () => text)
     registerColumnMap(file, columnOf)

@@ -1,9 +1,9 @@
-import type { AnyNode, FunctionDeclaration, Identifier, Literal, Pattern, Program } from 'acorn'
+import type { AnyNode, Expression, FunctionDeclaration, Identifier, Literal, Pattern, Program } from 'acorn'
 import { childrenOf, freeVariables, type ColumnOf } from '../../rdd/index.ts'
 import { assignmentsOf, type Assignment } from './assignments.ts'
 import { Edits } from './edits.ts'
 import type { ImportRequest } from './exports-of.ts'
-import type { Shadows } from './shadows.ts'
+import type { GlobalUse, Shadows } from './shadows.ts'
 import { hasSyntaxError, IncompleteSnippet, parseSnippet } from './snippet-parser.ts'
 import { RUNTIME } from './snippet-runtime.ts'
 
@@ -22,6 +22,8 @@ export interface Snippet {
   hasValue: boolean
   /** The names of Node's globals that it declares or assigns. They must be in Shadows before it runs. */
   shadowed: string[]
+  /** The globals that its functions use outside `with`. */
+  globalUses: GlobalUse[]
   assignments: Assignment[]
 }
 
@@ -63,6 +65,7 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
   const { shadowed, scoped } = shadowingOf(body, shadows)
   // A block around a `using` would dispose of its value at once.
   const isScopedWhole = scoped.size > 0 && body.some(isUsing)
+  const unscoped = isScopedWhole ? [] : body.filter(each => !scoped.has(each) && !isImport(each))
 
   const edits = new Edits(text)
   // The `awaited` wrappers are closed before all other edits and opened after them, so that they nest innermost.
@@ -110,6 +113,7 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
     isAsync,
     hasValue: !WITHOUT_VALUE.test(last?.type ?? ''),
     shadowed,
+    globalUses: unscoped.flatMap(statement => globalUsesOf(statement, file, shadows)),
     assignments: body.flatMap(assignmentsOf),
   }
 }
@@ -139,6 +143,22 @@ function shadowingOf(body: Statement[], shadows: Shadows): { shadowed: string[];
       sets.length > 0 || uses.some(([name, use]) => shadowed.includes(name) || shadows.mayMean(name, use)),
   )
   return { shadowed, scoped: new Set(scoped.map(({ statement }) => statement)) }
+}
+
+/** Only functions count, because the rest of a statement has run before any later declaration. */
+function globalUsesOf(statement: Statement, file: string, shadows: Shadows): GlobalUse[] {
+  const free = freeVariables(statement).uses
+  return functionsIn(statement)
+    .flatMap(fn => [...freeVariables(fn).uses])
+    .filter(([name]) => free.has(name) && shadows.isReserved(name))
+    .map(([name, { whole, members }]) => ({ name, file, whole, members }))
+}
+
+/** The outermost functions and classes. */
+function functionsIn(node: AnyNode): (Expression | Statement)[] {
+  if (node.type === 'FunctionDeclaration' || node.type === 'ClassDeclaration') return node.id ? [node] : []
+  if (node.type === 'FunctionExpression' || node.type === 'ArrowFunctionExpression') return [node]
+  return node.type === 'ClassExpression' ? [node] : childrenOf(node).flatMap(functionsIn)
 }
 
 /** Turns a declaration into assignments. */

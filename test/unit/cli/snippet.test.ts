@@ -52,6 +52,29 @@ test('a `using` that ends a snippet lasts until the session ends', async () => {
   expect(await session('void (URL = global.URL)', 'open.isOpen')).toBe(false)
 })
 
+test.each([
+  ['WeakRef', 'const wrap = () => new WeakRef({})', 'class WeakRef {}'],
+  ['Atomics', 'const isFree = () => Atomics.isLockFree(4)', 'const Atomics = { isLockFree: () => 0 }'],
+  ['navigator', 'class Host { cores() { return navigator.hardwareConcurrency } }', 'navigator = { hardwareConcurrency: 0 }'], // prettier-ignore
+])('%s cannot be replaced for later code only', async (name, earlier, declaration) => {
+  await expect(session(earlier, declaration)).rejects.toMatchObject({
+    code: 'SYNTAX_ERROR',
+    message: expect.stringMatching(`a function in REPL1 .* global ${name}.*another name`),
+  })
+  expect(await session(`${name} === globalThis.${name}`)).toBe(true)
+  await expect(session(declaration)).rejects.toThrow('another name')
+})
+
+test.each([
+  ['no function has used it', 'new FinalizationRegistry(() => {})', 'const FinalizationRegistry = 1', 'FinalizationRegistry === 1'],
+  ['it is declared first', 'const Reflect = { has: () => 0 }; const has = () => Reflect.has()', 'Reflect = { has: () => 1 }', 'has() === 1'],
+  ['the value is of another kind', 'const id = () => process.pid', 'function process(row) { return row }', 'process(id()) > 0'],
+  ["it is Node's module", 'const id = () => crypto.randomUUID()', 'import * as crypto from "node:crypto"', 'id() !== crypto.hash("md5", "")'],
+  ['the value is the same', 'const now = () => performance.now()', 'import { performance } from "perf_hooks"', 'now() > 0'],
+])('a global may be shadowed if %s', async (_, ...lines) => {
+  expect(await session(...lines)).toBe(true)
+}) // prettier-ignore
+
 test("no export of the package replaces one of Node's globals", () => {
   expect(LIBRARY_NAMES).toContain('count')
   expect(LIBRARY_NAMES.filter(name => shadows.isReserved(name))).toEqual([])
@@ -135,6 +158,6 @@ test.each([
 })
 
 test('a loop that uses no shadowed global is not wrapped in a slow `with` block', () => {
-  const loop = 'const from = performance.now(); for (;;) new Map().set(Math.random(), Number(from))'
+  const loop = 'const from = console.time(); for (;;) new Map().set(Math.random(), Number(from))'
   expect(snippetOf(`const URL = 1; ${loop}`, 'REPL1', shadows).code.match(/with \(/g)).toHaveLength(1)
 })
