@@ -20,6 +20,9 @@ export abstract class SharedHandle {
   /** @throws if the variable can no longer be used @internal */
   abstract shipped(): ShippedHandle
 
+  /** Called when a function is captured that changes the value. @internal */
+  markChanged(): void {}
+
   /** The packages that the value depends on, which Shoal sends along with it. */
   get packages(): readonly PackageDependency[] {
     return []

@@ -10,6 +10,7 @@ import {
 } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
 import { holdsNearbyPath, nearbyPaths } from './captured-paths.ts'
+import { changedBroadcasts } from './changed-broadcasts.ts'
 import type { CaptureCursor } from './capture-cursor.ts'
 import type {
   Capture,
@@ -207,6 +208,9 @@ export class FunctionCapturer {
             isMember: false,
             access,
           })
+        const broadcasts = changedBroadcasts(source, name, value)
+        for (const broadcast of broadcasts) broadcast.markChanged()
+        if (broadcasts.length > 0) this.#warnOfChange(name, use)
         captures.push(this.#captured(name, use, value, access))
       })
     }
@@ -363,11 +367,7 @@ export class FunctionCapturer {
     const isCopied = (part: object): boolean =>
       !types.isProxy(part) && !(part instanceof SharedHandle) && this.#origins.reference(part) === undefined
     const isChanged = use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))
-    if (isChanged && access?.isCache !== true) {
-      this.#cursor.warn(
-        `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
-      )
-    }
+    if (isChanged && access?.isCache !== true) this.#warnOfChange(name, use)
     for (const path of [[], ...use.paths]) {
       const mocked = mockOn(value, path)
       if (mocked !== undefined) this.#cursor.warn(mockWarning([name, ...mocked].join('.')))
@@ -376,6 +376,12 @@ export class FunctionCapturer {
       ? this.#module(value, use)
       : this.#graph.value(value, use.onlyCalled)
     return { name, value: shipped, assigned: use.assigned, early: use.early }
+  }
+
+  #warnOfChange(name: string, { assigned }: VariableUse): void {
+    this.#cursor.warn(
+      `${assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
+    )
   }
 
   /** Captures only the exports that the function uses, because the others may not be serializable. */

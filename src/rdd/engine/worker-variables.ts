@@ -17,7 +17,7 @@ import {
   VARIABLES_READ_ID,
   WARNINGS_ID,
 } from '../shared/task-warnings.ts'
-import { decodeValue } from '../shared/shared-codec.ts'
+import { decodeValue, encodeValue } from '../shared/shared-codec.ts'
 import type { CachedSource, TaskPorts } from '../plan/task.ts'
 import type { CallTallies } from '../task/task-calls.ts'
 
@@ -27,8 +27,9 @@ import type { CallTallies } from '../task/task-calls.ts'
  */
 export class WorkerVariables implements SharedPort {
   readonly shares = new AccumulatorShares()
-  /** Broadcasts that came with the plan: encoded until a function reads them, decoded from then on. */
+  /** The job's own copies of broadcasts: encoded until a function reads them, decoded from then on. */
   readonly #values: Map<string, { bytes: Uint8Array } | { value: unknown }>
+  readonly #changedBroadcasts: readonly string[]
   /** False for a detached job, which has no requester to receive updates and warnings. */
   readonly #hasRequester: boolean
   /** Reset for each attempt. */
@@ -40,7 +41,8 @@ export class WorkerVariables implements SharedPort {
   readonly tallies: CallTallies = { ofAttempt: [], ofWorker: new Map() }
   #ports: TaskPorts | undefined
 
-  constructor({ values }: Pick<Plan, 'values'>) {
+  constructor({ values, changedBroadcasts = [] }: Pick<Plan, 'values' | 'changedBroadcasts'>) {
+    this.#changedBroadcasts = changedBroadcasts
     this.#hasRequester = values === undefined
     this.#values = new Map(values?.map(({ id, bytes }) => [id, { bytes }]))
   }
@@ -100,7 +102,12 @@ export class WorkerVariables implements SharedPort {
         if (known !== undefined) return this.#valueOf(id, known)
         if (this.#ports?.broadcast === undefined)
           throw new ShoalError('BROADCAST_LOST', { broadcast: id, tried: [] })
-        return this.#ports.broadcast(id)
+        const shared = this.#ports.broadcast(id)
+        if (!this.#changedBroadcasts.includes(id)) return shared
+        // The worker keeps the shared value for later jobs, which must not see this one's changes.
+        return this.#valueOf(id, {
+          bytes: encodeValue(shared, { operator: 'broadcast()', maxBytes: Infinity }),
+        })
       })
     }
     return new TaskAccumulator(id, this.shares.adder(id, of as AccumulatorKind))

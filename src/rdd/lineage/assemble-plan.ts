@@ -283,15 +283,17 @@ function programModules(
 function sharedBy(
   users: readonly { handles: readonly SharedHandle[] }[],
   withValues: boolean,
-): Pick<Plan, 'broadcasts' | 'values' | 'accumulators'> {
+): Pick<Plan, 'broadcasts' | 'changedBroadcasts' | 'values' | 'accumulators'> {
   const handles = [...new Set(users.flatMap(each => each.handles))]
   // Throws if a broadcast was destroyed after a snapshot captured it.
   for (const handle of handles) handle.shipped()
   const broadcasts = handles.filter(handle => handle instanceof Broadcast)
+  const changedBroadcasts = broadcasts.filter(({ needsCopy }) => needsCopy).map(({ id }) => id)
   const accumulators = handles.filter(handle => handle instanceof Accumulator).map(({ id }) => id)
   return {
     ...(withValues && { values: broadcasts.map(each => each.carried()) }),
     ...(!withValues && broadcasts.length > 0 && { broadcasts: broadcasts.map(({ ref }) => ref) }),
+    ...(!withValues && changedBroadcasts.length > 0 && { changedBroadcasts }),
     ...(accumulators.length > 0 && { accumulators }),
   }
 }

@@ -51,6 +51,7 @@ export class Broadcast<T> extends SharedHandle {
   #value: T | undefined
   #bytes: Uint8Array | undefined
   #generation = 0
+  #isChanged = false
 
   /** Programs call `mesh.broadcast` instead. */
   constructor(options: {
@@ -76,8 +77,7 @@ export class Broadcast<T> extends SharedHandle {
   }
 
   /**
-   * The original value in the program, and the worker's own copy in a task. Do not modify it there: later tasks on the
-   * same worker would see the change, and others would not.
+   * The original value in the program, and the worker's own copy in a task. Treat it as read-only there.
    * @throws BROADCAST_DESTROYED after `destroy()`
    */
   get value(): T {
@@ -107,6 +107,16 @@ export class Broadcast<T> extends SharedHandle {
   /** The ids of the registered classes that the value uses. @internal */
   static classesOf(broadcast: Broadcast<unknown>): readonly string[] {
     return broadcast.#classes
+  }
+
+  /** @internal */
+  override markChanged(): void {
+    this.#isChanged = true
+  }
+
+  /** Whether each job needs a copy of the value. A worker can copy only plain data exactly. @internal */
+  get needsCopy(): boolean {
+    return this.#isChanged && this.#isPlain
   }
 
   /** Undefined when it is destroyed. @internal */

@@ -33,6 +33,16 @@ test('a broadcast delivers maps, typed arrays and classes, survives unpersist, a
   await expect(used.collect()).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
 })
 
+test('a change of a broadcast does not reach the next job on the same worker', async () => {
+  await using mesh = await cluster().connectWith({ onWarning: () => {} })
+  const shared = mesh.broadcast([0])
+  const numbers = mesh.range(0, 6, 1, 6)
+  const lengths = () => numbers.map(() => shared.value.length).max()
+  expect(await lengths()).toBe(1)
+  expect(await numbers.map(n => shared.value.push(n) + 1).min()).toBe(3)
+  expect(await lengths()).toBe(1)
+})
+
 test('accumulators count each task once across shuffles and retries, and cannot be read in tasks', async () => {
   const [mesh] = await cluster().clients(1)
   const rows = mesh!.accumulator(0)

@@ -81,9 +81,31 @@ test.each([
   })
 })
 
-test('a task may sort a broadcast that a later function reads', async () => {
-  const program = 'rdd.map(() => { last.value.sort() }).map(() => last.value[0]).first()'
-  expect(await outcomeOf(`(last = mesh.broadcast([2, 1]), ${program})`)).toEqual({ result: 1, warnings: [] })
+test.each([
+  ['rdd.map(() => { last.value.list.sort() }).map(() => last.value.list[0])', 1],
+  ['rdd.map(() => alias.shared.value.list.pop())', 1],
+  ['rdd.map(() => { const all = last.value.list; return all.shift() })', 2],
+  ['rdd.map(() => { const { value } = last, { list: all } = value; return ++all[0] })', 3],
+])('the changes that %s makes in a broadcast end with its job', async (changing, first) => {
+  const { result, warnings } = await outcomeOf(`(async () => {
+    alias.shared = last = mesh.broadcast({ list: [2, 1] })
+    const read = () => rdd.map(() => last.value.list.join()).first()
+    return [await read(), await ${changing}.first(), await ${changing}.first(), await read()]
+  })()`)
+  expect(result).toEqual(['2,1', first, first, '2,1'])
+  expect(warnings).toContainEqual(expect.stringMatching(/modifying (last|alias) changes a copy/))
+})
+
+test.each([
+  'n => last.value.list.slice().sort()[0]',
+  'n => { const all = [...last.value.list]; return all.pop() }',
+  'n => last.value.memo[n] ??= n * n',
+  'n => { const { memo } = last.value; return memo[n] ??= n * n }',
+  'n => last.value.day.add({ days: n }).day - 1',
+])('%s gets no warning about its broadcast', async fn => {
+  const value = `{ list: [2, 1], memo: {}, day: Temporal.PlainDate.from('2020-01-01') }`
+  const outcome = await outcomeOf(`(last = mesh.broadcast(${value}), rdd.map(${fn}).first())`)
+  expect(outcome).toEqual({ result: 1, warnings: [] })
 })
 
 test('an accumulator inside captured data counts', async () => {

@@ -405,6 +405,8 @@ export const plan = z.object({
   speculation: z.boolean().exactOptional(),
   /** Broadcasts that the closures refer to. They belong to the requester's session. */
   broadcasts: z.array(broadcastRef).exactOptional(),
+  /** The ids of those that tasks may change. Each worker copies their values for the job. */
+  changedBroadcasts: z.array(text).exactOptional(),
   /** Embedded broadcast values. Present, though possibly empty, in every job that outlives its requester. */
   values: z.array(z.object({ id: text, bytes })).exactOptional(),
   /** Ids of the accumulators that the closures add to. The requester holds their totals. */
