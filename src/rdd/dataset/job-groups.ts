@@ -26,6 +26,7 @@ import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import { VARIABLES_READ_ID } from '../shared/task-warnings.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { attemptFor, attemptOrJob } from './attempts.ts'
+import { runWithChecksums } from './cache-checksums.ts'
 import { DropTracker } from './drop-tracker.ts'
 import { explainLostPart } from './stored-parts.ts'
 import { RepeatedReads } from './repeated-reads.ts'
@@ -219,10 +220,10 @@ export class JobGroups implements JobRunner {
     try {
       const granted = await this.#files.withAccess(plan, false, { signal })
       const subject = { ...subjectOf(plan, labels.output), ...(title !== undefined && { title: cut(title) }) }
-      yield* this.drops.run(
+      yield* runWithChecksums(
         withSpeculation(withActionId(granted, labels), labels),
-        { ...options, subject },
-        labels,
+        this.#variables,
+        checked => this.drops.run(checked, { ...options, subject }, labels),
       )
     } catch (error) {
       throw explainLostPart(error, plan)

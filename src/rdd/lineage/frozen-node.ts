@@ -47,6 +47,8 @@ export interface Snapshot {
   node: FrozenNode
   /** Until a job has succeeded with it, a failure drops it: the user may then correct what its functions captured. */
   state: 'untried' | 'computed' | 'unpersisted'
+  /** If the node is nondeterministic: by partition, the checksum of the rows that tasks have read. */
+  checksums?: (number | null)[]
 }
 
 export interface GroupModules extends JobModules {
@@ -127,6 +129,8 @@ export interface FrozenNode {
   readonly makesCalls: boolean
   /** Computing it runs a function in the same stage that draws random numbers or reads the clock. */
   readonly isVolatile: boolean
+  /** Like `isVolatile`, but it also counts the functions behind cached ancestors, whose partitions may be lost too. */
+  readonly isNondeterministic: boolean
   /** See `RddMarks`. */
   readonly classes: ReadonlySet<string> | undefined
   /** For a stored copy: the fingerprint of its original, which stands for it in those of its descendants. */
@@ -177,6 +181,8 @@ export function frozenNode(
     mayDropRecords: 'tolerance' in draft || parents.some(parent => parent.mayDropRecords),
     makesCalls,
     isVolatile,
+    isNondeterministic:
+      isVolatile || (draft.op !== 'shuffle' && parents.some(parent => parent.isNondeterministic)),
     classes: marks.classes,
     owners: new Set(),
   }

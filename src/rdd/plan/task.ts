@@ -237,7 +237,7 @@ export interface CacheKey {
   partition: number
   /** See `cacheVersion`. Undefined if the inputs cannot change, or if the reader accepts any version. */
   version?: string | undefined
-  /** For a local checkpoint: the CRC-32 of its rows. Attempts may have stored different ones, and only one counts. */
+  /** For a pinned or checked level: the CRC-32 of its rows. Attempts may have stored different ones, and only one counts. */
   checksum?: number | undefined
 }
 
@@ -254,7 +254,7 @@ export function isOfVersion(cached: CacheVersion, wanted: CacheVersion): boolean
   )
 }
 
-/** Whether a new copy would replace other rows of a local checkpoint, which its program may have accepted. */
+/** Whether a new copy would replace other rows that have a checksum, which their program may have accepted. */
 export function contradicts(stored: CacheVersion, offered: CacheVersion): boolean {
   return stored.version === offered.version && !isOfVersion(stored, offered)
 }

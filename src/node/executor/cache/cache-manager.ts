@@ -69,7 +69,7 @@ interface Refusal {
  *
  * A local checkpoint cannot be recomputed, so a temporary peer holds its partitions only until `handOver` has moved
  * them to permanent peers. The leader never hears of them here, so every location that it knows is a permanent one.
- * The first copy of such a partition stays: an attempt that brings other rows fails, and its retry finds that copy.
+ * The first copy of a partition with a checksum stays: an attempt that brings other rows fails, and its retry finds that copy.
  */
 export class CacheManager {
   readonly cache: PartitionCache
@@ -82,7 +82,7 @@ export class CacheManager {
   readonly #isTemporary: boolean
   /** The partitions that wait for `handOver`, by attempt. An attempt computes at most one of a local checkpoint. */
   readonly #inTransit = new Map<string, CachedPartition>()
-  /** The attempts whose partition of a local checkpoint was refused, because this peer has other rows of it. */
+  /** The attempts whose partition was refused, because this peer has other rows of it. */
   readonly #refused = new Map<string, ShoalError>()
 
   constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
@@ -215,7 +215,7 @@ export class CacheManager {
     return new ShoalError(
       'UNDER_REPLICATED',
       { path: cachedBlockId(content), acks: 0, wanted: 1 },
-      `another attempt has stored other rows as partition ${partition} of the local checkpoint`,
+      `another attempt has stored other rows as partition ${partition} of the RDD`,
     )
   }
 

@@ -6,7 +6,11 @@ import type { PlanNode } from '../../plan/plan.ts'
 import { MEMORY_LEVEL } from '../../plan/storage-level.ts'
 import { cachedBlockId, cachedSource, type CacheKey } from '../../plan/task.ts'
 import { encodeUpdates } from '../../shared/accumulator.ts'
-import { CHECKPOINT_CHECKSUM_ID } from '../../shared/checkpoint-checksum.ts'
+import {
+  CACHE_CHECKSUMS_ID,
+  CHECKPOINT_CHECKSUM_ID,
+  type CacheChecksum,
+} from '../../shared/checkpoint-checksum.ts'
 import { cachedBlocks, rowDecoder, type BlockSource } from '../../task/blocks/block-source.ts'
 import { nodeOf, operatorName } from '../branch.ts'
 import type { TaskContext } from '../task-context.ts'
@@ -28,12 +32,13 @@ export async function cachedPartition(
   const { input, plan, ports } = task
   const { partition } = at
   const node = nodeOf(plan, at.node)
-  const checksum = node.op === 'kept' ? (node.checksums?.[partition] ?? undefined) : undefined
+  const checksum = node.checksums?.[partition] ?? undefined
   const version = cacheVersion(plan, at, input.shuffles)
   const key: CacheKey = { fingerprint: node.fingerprint, partition, version, checksum }
   const holders = input.holders[cachedBlockId(key)] ?? []
+  if (node.level?.checked === true && checksum === undefined) await reportStoredCopy(task, node, key, holders)
   if (node.op !== 'kept' && node.level?.pinned === true) {
-    await reportStoredCopy(task, key, holders)
+    await reportStoredCopy(task, node, key, holders)
     // With a client or peers of 0.8.0, the updates of an attempt that has stored the partition may have been lost with it.
     const sendsUpdatesLate = plan.accumulators !== undefined && plan.actionId === undefined
     if (sendsUpdatesLate && holders.length > 0 && input.id.attempt > 0) await functions.discard()
@@ -50,13 +55,13 @@ export async function cachedPartition(
 
 async function computed(
   task: TaskContext,
-  { level = MEMORY_LEVEL }: PlanNode,
+  node: PlanNode,
   key: CacheKey,
   functions: PartitionFunctions,
 ): Promise<Iterable<Uint8Array>> {
   const { ports } = task
   const { actionId } = task.plan
-  const writer = new PartitionWriter(ports.cache, key, level, task.spill)
+  const writer = new PartitionWriter(ports.cache, key, node.level ?? MEMORY_LEVEL, task.spill)
   try {
     if (actionId === undefined) await functions.write(writer)
     else {
@@ -68,7 +73,10 @@ async function computed(
       // First, because no reader of the cached partition would add them, even if this attempt is never accepted.
       if (updates.length > 0) await ports.sendUpdates(cachedSource(actionId, key), encodeUpdates(updates))
     }
-    if (writer.checksum !== undefined) task.reports.set(CHECKPOINT_CHECKSUM_ID, writer.checksum)
+    if (writer.checksum !== undefined) {
+      if (key.checksum === undefined) reportChecksum(task, node, key, writer.checksum)
+      else if (key.checksum !== writer.checksum) throw otherRows(node)
+    }
     return writer.store()
   } catch (error) {
     writer.abandon()
@@ -76,13 +84,37 @@ async function computed(
   }
 }
 
-/** If an earlier attempt has stored the partition of a local checkpoint, this one reports that copy as its own. */
-async function reportStoredCopy(task: TaskContext, key: CacheKey, holders: readonly string[]): Promise<void> {
+/** If an earlier attempt has stored the partition, this one reports that copy as its own. */
+async function reportStoredCopy(
+  task: TaskContext,
+  node: PlanNode,
+  key: CacheKey,
+  holders: readonly string[],
+): Promise<void> {
   const chunks = await task.ports.cache.read(key, holders)
   if (chunks === undefined) return
   let checksum = 0
   for await (const chunk of chunks) checksum = crc32(chunk, checksum)
-  task.reports.set(CHECKPOINT_CHECKSUM_ID, checksum)
+  reportChecksum(task, node, key, checksum)
+}
+
+function reportChecksum({ reports }: TaskContext, node: PlanNode, key: CacheKey, checksum: number): void {
+  if (node.level?.pinned === true) reports.set(CHECKPOINT_CHECKSUM_ID, checksum)
+  else {
+    // A task may read several cached partitions.
+    const earlier = reports.get(CACHE_CHECKSUMS_ID)
+    const own: CacheChecksum = [key.fingerprint, key.partition, checksum]
+    reports.set(CACHE_CHECKSUMS_ID, Array.isArray(earlier) ? [...earlier, own] : [own])
+  }
+}
+
+function otherRows(node: PlanNode): ShoalError<'TASK_NONDETERMINISTIC'> {
+  return new ShoalError(
+    'TASK_NONDETERMINISTIC',
+    {},
+    `a cached partition of the ${operatorName(node)} was lost, and its recomputation gave other rows, because a function ` +
+      `uses random numbers or the clock: use checkpoint() in place of the cache to keep such rows, or unpersist() the RDD to accept new ones`,
+  )
 }
 
 function checkpointLost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> {

@@ -120,6 +120,8 @@ export const cacheLevel = z.object({
   copies: count.min(1).max(COPIES_MAX),
   /** Never evicted, because it cannot be recomputed (local checkpoint). */
   pinned: z.literal(true).exactOptional(),
+  /** Its partitions have checksums, because a recomputation may give other rows. A pinned level implies this. */
+  checked: z.literal(true).exactOptional(),
 })
 
 /** A `RowCondition` in a plan. Constants are in the row codec, because msgpack loses -0 and lone surrogates. */
@@ -183,6 +185,8 @@ const base = {
   cached: z.boolean(),
   /** @default in memory, one copy */
   level: cacheLevel.exactOptional(),
+  /** For a local checkpoint or a checked level: by partition, the checksum of the copy that counts. Null where it is unknown. */
+  checksums: z.array(count.nullable()).exactOptional(),
   /** The operator's public name, for explain and errors: "reduceByKey". */
   label: text,
   /** The call site: "job.ts:12". */
@@ -261,12 +265,7 @@ export const node = z.discriminatedUnion('op', [
   /** Partition p is partition kept[p] of the parent; ascending. */
   z.object({ ...base, op: z.literal('prune'), parent: count, kept: z.array(count) }),
   /** A local checkpoint: partitions cached under this fingerprint, without lineage. Always `cached`. */
-  z.object({
-    ...base,
-    op: z.literal('kept'),
-    /** By partition, the checksum of the copy that counts. Null where it is unknown. */
-    checksums: z.array(count.nullable()).exactOptional(),
-  }),
+  z.object({ ...base, op: z.literal('kept') }),
   /** Stands for the parent of a shuffle that an earlier job has written (omitted-lineage.ts). No task computes it. */
   z.object({ ...base, op: z.literal('omitted') }),
   /** SQL over stored files and over partitions of the parents. */

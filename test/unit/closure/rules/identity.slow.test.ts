@@ -110,9 +110,11 @@ describe('a persisted RDD', () => {
       .range(4)
       .map(() => Math.random())
       .persist('DISK_ONLY')
-    mesh.runner.cacheBytesMax.memory = 0
+    await noise.count()
+    Object.assign(mesh.runner.cacheBytesMax, { memory: 0, disk: 0 })
     const doubled = noise.map(x => 2 * x).cache()
     const first = await doubled.collect()
+    mesh.runner.cacheBytesMax.disk = Infinity
     await noise[how]()
     if (how === 'checkpoint') noise.unpersist()
     expect(await doubled.collect()).toEqual(first)
