@@ -83,10 +83,10 @@ export class PartitionWriter {
     this.#level = level
     this.#spill = spill
     this.#tier = level.memory ? 'memory' : 'disk'
-    if (level.pinned === true) this.#checksum = 0
+    if (level.pinned === true || level.checked === true) this.#checksum = 0
   }
 
-  /** For a local checkpoint: the CRC-32 of the chunks so far. */
+  /** For a pinned or checked level: the CRC-32 of the chunks so far. */
   get checksum(): number | undefined {
     return this.#checksum
   }
