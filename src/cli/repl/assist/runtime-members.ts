@@ -7,7 +7,7 @@ import { shadows } from '../shadows.ts'
 const NOT_FOR_USERS: Readonly<Record<string, readonly string[]>> = {
   Mesh: ['start', 'closeJobs'],
   DatasetContext: ['ownCheckpoints'],
-  Broadcast: ['carried', 'functions', 'packages', 'ref', 'shipped', 'source'],
+  Broadcast: ['carried', 'functions', 'markChanged', 'needsCopy', 'packages', 'ref', 'shipped', 'source'],
   Accumulator: ['merge', 'shipped'],
   SharedHandle: ['functions', 'packages'],
 }
