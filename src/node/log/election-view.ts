@@ -15,9 +15,10 @@ export function serveElectionView(parts: ElectionViewParts): void {
   transport.handle(leaderWhy, async ({ from, signal }) => {
     const here = electionView(parts)
     const leader = meshLog.log.leader()?.peerId
-    // A request from a member was already forwarded once, and is not forwarded again.
     const isOwn = leader === undefined || leader === transport.self
-    if (isOwn || isMember(meshLog, from)) return { here }
+    // A request from another member was already forwarded once, and is not forwarded again.
+    const isForwarded = from !== transport.self && isMember(meshLog, from)
+    if (isOwn || isForwarded) return { here }
     const asked = await transport
       .call(leader, leaderWhy, {}, { signal, timeoutMs: MESH_LOG.whyTimeoutMs })
       .catch(() => undefined)

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, pick, seededRandom, type Random } from '../../../src/base/index.ts'
+import { attach, type Mesh, type Peer } from '../../../src/node/index.ts'
 import type { RDD } from '../../../src/rdd/index.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { createLocal, type SqlContext } from '../../../src/sql/index.ts'
@@ -123,3 +124,21 @@ test('several clients run jobs on one mesh concurrently, and each gets its own r
   const sum = (299 * 300) / 2
   expect(answers).toEqual([sum, 2 * sum, 3 * sum])
 })
+
+test.each(['a client', 'the peer itself'])(
+  "leaderWhy adds the leader's view to a follower's, but not to the leader's own, when %s asks",
+  async asker => {
+    await using clients = new AsyncDisposableStack()
+    const meshOf = async (peer: Peer): Promise<Mesh> =>
+      asker === 'a client'
+        ? clients.use(await attach({ peers: peer.addresses(), meshKey: peer.meshKey() }))
+        : peer.mesh
+    const meshes = await Promise.all(started.peers.map(meshOf))
+    const roles = async (): Promise<string[]> => {
+      const views = await Promise.all(meshes.map(mesh => mesh.leaderWhy()))
+      return views.map(({ here, leader }) => `${here.role} and ${leader?.role ?? 'no other'}`).sort()
+    }
+    // An election may be under way.
+    await expect.poll(roles).toEqual(['follower and leader', 'follower and leader', 'leader and no other'])
+  },
+)
