@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { asPeerId } from '../../../src/base/index.ts'
+import { asPeerId, type PeerId } from '../../../src/base/index.ts'
 import { parentsOf } from '../../../src/gossip/raft/tree/parents-of.ts'
 
 const peers = Array.from({ length: 120 }, (_, at) => asPeerId(`p${at}`))
@@ -17,4 +17,36 @@ test('temporary peers forward the log to each other, so that many of them do not
   const onlyVoters = { ...view, temporaryPeers: new Set(peers.slice(5)) }
   const children = Map.groupBy(peers.slice(5), peer => parentsOf(peer, onlyVoters)[0])
   expect(voters.flatMap(voter => children.get(voter) ?? [])).toHaveLength(4 * view.fanout)
+})
+
+const learners = peers.slice(5)
+
+test('every learner turns to the followers before the leader, which is its last resort', () => {
+  for (const learner of learners) {
+    const parents = parentsOf(learner, view)
+    expect(parents.slice(-5, -1).toSorted()).toEqual(voters.slice(1))
+    expect(parents.at(-1)).toBe(view.leader)
+  }
+})
+
+test('without a leader, the last resorts are all voters that are still members', () => {
+  const leaderless = { ...view, peers: peers.slice(1), leader: undefined }
+  for (const learner of learners)
+    expect(parentsOf(learner, leaderless).slice(-4).toSorted()).toEqual(voters.slice(1))
+})
+
+test('a leader that has become a learner is not its own parent, although it knows no later leader', () => {
+  for (const learner of learners)
+    expect(parentsOf(learner, { ...view, leader: learner })).not.toContain(learner)
+})
+
+test.each([
+  { voterCount: 5, widths: [12, 36, 67] },
+  { voterCount: 1, widths: [3, 9, 27, 80] },
+])('learners below $voterCount voters fill levels of $widths', ({ voterCount, widths }) => {
+  const tree = { ...view, voters: peers.slice(0, voterCount) }
+  const depthOf = (peer: PeerId): number =>
+    tree.voters.includes(peer) ? 0 : 1 + depthOf(parentsOf(peer, tree)[0]!)
+  const levels = Object.groupBy(peers.slice(voterCount), depthOf)
+  expect(Object.values(levels).map(level => level?.length)).toEqual(widths)
 })
