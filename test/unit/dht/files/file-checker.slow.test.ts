@@ -1,4 +1,4 @@
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 import { asFileId, asPeerId, pack, type PeerId } from '../../../../src/base/index.ts'
 import { blockIdOf, fileCheck, type CheckedFile } from '../../../../src/dht/index.ts'
 import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
@@ -94,4 +94,29 @@ it('fsck pages through thousands of empty directories without skipping a file', 
   const found: string[] = []
   for await (const { path } of made.client('ada').fsck('/')) found.push(path)
   expect(found).toEqual(['/d8999/in', '/e/deep/er', '/large'])
+})
+
+it.each([
+  ['polls again', 'a new check after a slow poll that all answered', { tookMs: 500 }],
+  ['polls again', 'a new check after a quick poll that one missed', { tookMs: 499, isSilent: true }],
+  ['reuses a poll', 'a new check after a silent holder delayed the poll', { tookMs: 500, isSilent: true }],
+  ['polls again', 'a new check long after such a delay', { tookMs: 500, isSilent: true, ageMs: 500 }],
+  ['reuses a poll', 'the next page of files', { next: { startAfter: '/a' }, tookMs: 500, ageMs: 499 }],
+  ['reuses a poll', 'the next page of blocks', { next: { startBlock: 1 } }],
+  ['polls again', 'a page that comes late', { next: { startAfter: '/a' }, ageMs: 500 }],
+])('fsck %s for %s', async (action, _, { tookMs = 0, ageMs = 0, isSilent = false, next = {} }) => {
+  mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
+  const [ada, bob] = [mesh.peer('ada'), mesh.peer('bob')]
+  if (isSilent) mesh.kill('cyd', { noticed: false })
+  let nowMs = 0
+  using _clock = vi.spyOn(ada.ports.clock, 'nowMs').mockImplementation(() => nowMs)
+  // A peer measures its disk for each report.
+  using reports = vi.spyOn(bob.store, 'usage').mockImplementation(() => {
+    nowMs += tookMs
+    return bob.store.disk.usage()
+  })
+  await bob.transport.call(ada.id, fileCheck, { path: '/' })
+  nowMs += ageMs
+  await bob.transport.call(ada.id, fileCheck, { path: '/', ...next })
+  expect(reports).toHaveBeenCalledTimes(action === 'polls again' ? 2 : 1)
 })

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { bodyOf, ShoalError, type BlockId } from '../../../../src/base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS } from '../../../../src/dht/index.ts'
+import { fileGetSmall } from '../../../../src/dht/messages/small-read-messages.ts'
 import { bytesOf, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 import { gather } from '../../../support/gather.ts'
 
@@ -112,4 +113,22 @@ it('skips all files when every holder fails', async () => {
     new ShoalError('CONNECTION_LOST', { peer: 'ada' }),
   )
   expect(await textsAt('dan')).toEqual(PATHS.map(() => undefined))
+})
+
+it.each([
+  { what: 'lacks a byte', bytes: -1, extraFiles: [] },
+  { what: 'has a byte too many', bytes: 1, extraFiles: [] },
+  { what: 'has more files than were asked for', bytes: 0, extraFiles: [null] },
+])('fails if the reply of the peer $what', async ({ bytes, extraFiles }) => {
+  const port = mesh.port('ada')
+  const call = port.call.bind(port)
+  vi.spyOn(port, 'call').mockImplementation(async (...request) => {
+    const { head, body } = await call(...request)
+    const sent = await bytesOf(body)
+    const files = [...fileGetSmall.reply.parse(head).files, ...extraFiles]
+    return { head: { files }, body: bodyOf(Buffer.concat([sent], sent.length + bytes)) }
+  })
+  await expect(gather(FileClient.readSmall(new FileClient(port), PATHS))).rejects.toMatchObject({
+    code: 'BAD_MESSAGE',
+  })
 })

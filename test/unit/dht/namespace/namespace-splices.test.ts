@@ -274,6 +274,43 @@ describe('an append that merges blocks', () => {
   })
 })
 
+describe('the seams of an append', () => {
+  /** Reads them from a restored namespace, so that they must also have been stored. */
+  function seamsOf(files: Files): (Seam | undefined)[] {
+    files.restart()
+    return files.namespace.blocksOf('/f').map(({ seam }) => seam)
+  }
+
+  it('are recorded only in front of a block that continues a record', () => {
+    const files = new Files()
+    files.put('/f', ['a\n'], { format: 'csv' })
+    files.append('/f', 'b,')
+    files.append('/f', 'c\n', 0, 'field')
+    files.append('/f', 'd\n')
+    expect(seamsOf(files)).toEqual([undefined, undefined, 'field', undefined])
+  })
+
+  it('stay in front of merged blocks, and vanish between them', () => {
+    const files = new Files()
+    files.put('/f', ['a,'], { format: 'csv' })
+    files.append('/f', '"b', 0, 'field')
+    files.append('/f', 'c', 0, 'quoted')
+    files.append('/f', '"\n', 2)
+    files.append('/f', 'd\n')
+    expect(seamsOf(files)).toEqual([undefined, 'field', undefined])
+  })
+
+  it('are not recorded in front of the first block, or after the last', () => {
+    const files = new Files()
+    files.put('/f', [])
+    expect(files.append('/f', 'a', 0, 'line')).toBe('ok')
+    const { fileId, lease } = files.open({ type: 'begin-append', path: '/f', leaseMs: 1_000 })
+    const nothing = { fileId, lease, from: 1, blockCount: 1, blocks: [] }
+    expect(files.code({ type: 'commit-append', ...nothing, seam: 'line' })).toBe('ok')
+    expect(seamsOf(files)).toEqual([undefined])
+  })
+})
+
 describe('a hold', () => {
   it.each<[string, (files: Files) => unknown]>([
     ['replaced', files => files.put('/d/f', ['new'])],

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { asFileId } from '../../../../src/base/index.ts'
 import { Namespace, type NamespaceCommand, type NamespaceResult } from '../../../../src/dht/index.ts'
+import { Trash } from '../../../../src/dht/namespace/tree/trash.ts'
 
 const DAY_MS = 86_400_000
 const HOUR_MS = 3_600_000
@@ -111,6 +112,40 @@ describe('a jump in log time between two terms, as after the whole mesh was down
     expect(sizeOf() - before).toBeLessThan(10_000)
     log.timeMs += DAY_MS
     expect(log.expunge()).toBe(1)
+  })
+
+  it.each([
+    { jumps: 64, lateMs: 0 },
+    { jumps: 65, lateMs: HOUR_MS },
+  ])(
+    'delays expiry by $lateMs ms after $jumps jumps, as the oldest beyond 64 are merged',
+    ({ jumps, lateMs }) => {
+      const trash = new Trash()
+      trash.add(0, ['before the jumps'])
+      trash.onTimeJump(HOUR_MS, HOUR_MS)
+      const deletedMs = HOUR_MS
+      trash.add(deletedMs, ['after the first jump'])
+      for (let jump = 2; jump <= jumps; jump++) trash.onTimeJump(jump * HOUR_MS, HOUR_MS)
+      const timeMs = jumps * HOUR_MS + DAY_MS
+      expect(trash.ageMs(0, timeMs)).toBe(DAY_MS)
+      expect(trash.ageMs(deletedMs, timeMs)).toBe(DAY_MS - lateMs)
+    },
+  )
+
+  it('is stored only while the trash has an entry from before it', () => {
+    const trash = new Trash()
+    const storedJumps = (): number[] => trash.snapshot()[2].map(([atMs]) => atMs)
+    trash.onTimeJump(10, 5)
+    expect(storedJumps()).toEqual([])
+    trash.add(10, ['a'])
+    trash.onTimeJump(20, 5)
+    trash.add(20, ['b'])
+    trash.onTimeJump(30, 5)
+    expect(storedJumps()).toEqual([20, 30])
+    trash.delete(10)
+    expect(storedJumps()).toEqual([30])
+    trash.delete(20)
+    expect(storedJumps()).toEqual([])
   })
 
   it('is not confused with idle time within one term, which does expire the trash', () => {
