@@ -36,6 +36,21 @@ test('patterns and folders leave out secrets, which are sent only by their exact
     })
 })
 
+test('a mesh key in or above the working directory hides no other file, but one in a folder beside it does', async () => {
+  using folder = new PackageFolder()
+  for (const key of ['mesh.key', 'app/mesh.key', 'ap/mesh.key']) folder.write(key, 'ab'.repeat(32))
+  // The name `ap` is a prefix of the working directory's.
+  for (const path of ['app/a.txt', 'app/data/b.txt', 'shared/c.txt', 'ap/d.txt', 'ap/deep/e.txt'])
+    folder.write(path, 'text')
+  const match = async (pattern: string): Promise<string[]> =>
+    (await matchingFiles([pattern], join(folder.directory, 'app')))
+      .map(({ path }) => relative(folder.directory, path))
+      .sort()
+
+  expect(await match('*')).toEqual(['app/a.txt', 'app/data/b.txt'])
+  expect(await match('../**/*.txt')).toEqual(['app/a.txt', 'app/data/b.txt', 'shared/c.txt'])
+})
+
 test('dependencies are resolved transitively, but not into Shoal or workspace packages', () => {
   using folder = new PackageFolder()
   const at = (name: string): string => join(realpathSync(folder.directory), 'node_modules', name)

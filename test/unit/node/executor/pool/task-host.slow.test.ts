@@ -1,5 +1,8 @@
-import { afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { silentLogger } from '../../../../../src/base/index.ts'
 import type { RunningTask, TaskHost, TaskHosts } from '../../../../../src/node/executor/pool/task-host.ts'
+import { WorkerPool } from '../../../../../src/node/executor/pool/worker-pool.ts'
+import { decodeRows } from '../../../../../src/rows/index.ts'
 import { waitFor } from '../../../../support/wait-for.ts'
 import { SimulatedWorkers } from '../../../../support/node/simulated-workers.ts'
 import { planOf, processesOf, threadsOf } from '../../../../support/node/task-threads.ts'
@@ -144,4 +147,34 @@ describe.each(KINDS)('$name', ({ hosts: make }) => {
     await host.kill()
     expect(heard).toEqual(['ready', 'exit after 1'])
   })
+})
+
+test.each([
+  { name: 'thread', make: threadsOf },
+  { name: 'process', make: processesOf },
+])("a $name enters its program's environment before the first task, and only once", async ({ make }) => {
+  const plan = await planOf(context =>
+    context
+      .range(0, 1, 1, 1)
+      .map(() => {
+        const { env } = process.getBuiltinModule('node:process')
+        const found = [env['SENT'], env['OF_THE_PEER']]
+        env['SENT'] = 'changed by a task'
+        return found
+      })
+      .collect(),
+  )
+  vi.stubEnv('OF_THE_PEER', 'inherited')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const pool = new WorkerPool({ workers: 1, hosts: make(), cached: () => [], log: silentLogger })
+  onTestFinished(() => pool.close())
+  const environment = { key: 'k', variables: { SENT: 'sent' }, absent: ['OF_THE_PEER'], program: undefined }
+  const run = async (attempt: number): Promise<unknown> => {
+    const id = { stage: 0, partition: 0, attempt, term: 1 }
+    const input: RunningTask['input'] = { id, root: 1, sink: { kind: 'result' }, shuffles: [], holders: {} }
+    const outcome = await pool.run({ jobId: 's/1', input, environment }, plan)
+    return outcome.type === 'result' ? decodeRows(outcome.bytes) : outcome
+  }
+  expect(await run(0)).toEqual([['sent', undefined]])
+  expect(await run(1)).toEqual([['changed by a task', undefined]])
 })
