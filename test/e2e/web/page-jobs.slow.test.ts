@@ -94,6 +94,34 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
     await page.getByLabel('Filter the output').fill('ROW 2')
     await lines.getByText('row 1').first().waitFor({ state: 'detached' })
     expect(await texts()).toEqual(['row 2'])
+    const panel = page.locator('.task-output')
+    expect(await panel.innerText()).toMatch(/\d+ of \d+ lines/)
+    expect(await panel.innerText()).not.toMatch(/No line matches|Show earlier lines|not stored/)
+
+    await page.getByLabel('Filter the output').fill('row 9')
+    await sees(page, 'No line matches.')
+    // An empty list would still be a stop of the Tab key.
+    expect(await page.getByLabel('Printed lines').count()).toBe(0)
+  })
+
+  test('long task output shows its last 500 lines until all are asked for, and counts those not stored', async () => {
+    await ui.mesh.range(0, 6, 1, 6).forEach(
+      task => {
+        // Each task may print 200 lines at once.
+        for (let line = 0; line < (task === 0 ? 2_000 : 150); line++) console.error(`line ${line}`)
+      },
+      { name: 'verbose' },
+    )
+    const page = await ui.open(`jobs/${(await listed('verbose')).jobId}`)
+    await sees(page, /^500 of [\d,]+ lines$/)
+    await sees(page, /At least [\d,]+ more lines were not stored/)
+    const lines = page.locator('.task-output samp')
+    expect(await lines.count()).toBe(500)
+    expect(await lines.first().textContent()).toMatch(/^error line \d+$/)
+    const showAll = page.getByRole('button', { name: 'Show earlier lines' })
+    await showAll.click()
+    await showAll.waitFor({ state: 'detached' })
+    expect(await lines.count()).toBeGreaterThan(500)
   })
 
   test('the page of a job shows the fields that it reads, as text', async () => {
@@ -104,6 +132,8 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
       .collect({ name: 'pruned' })
     const page = await ui.open(`jobs/${(await listed('pruned')).jobId}`)
     await sees(page, `stage 0, jsonLines: reads only '${MARKUP}', id`)
+    // Its tasks printed nothing.
+    expect(await page.locator('.task-output').count()).toBe(0)
   })
 
   test('the list and the page of a job with a skipped stage agree on time and tasks', async () => {

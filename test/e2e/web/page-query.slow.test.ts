@@ -2,6 +2,7 @@ import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
 import { udf } from '../../../src/index.ts'
 import { attach } from '../../../src/node/index.ts'
+import { CHECKPOINTS, recordName } from '../../../src/sql/streams/checkpoint-record.ts'
 import { sleepSync } from '../../support/sleep-sync.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
@@ -200,7 +201,9 @@ describe.runIf(hasBrowser)('a query in the web UI', () => {
     const page = await ui.open('jobs')
     await page.goto(ui.address('jobs', server))
     await page.getByRole('link', { name: 'load', exact: true }).click()
-    await sees(page, 'Its backlog is 1 file.')
+    await sees(page, 'It reads /inbox. Its backlog is 1 file. No program runs it now.')
+    expect(await page.locator('.headline .note').count()).toBe(0)
+    expect(await page.getByRole('heading', { name: /Partitions|unfinished batch/ }).count()).toBe(0)
     const textOf = (name: string) => page.getByRole('region', { name }).innerText()
     expect(await textOf('Bad files')).toContain('/inbox/b.jsonl')
     const batches = page.locator('table.batches tbody tr')
@@ -259,6 +262,33 @@ describe.runIf(hasBrowser)('a query in the web UI', () => {
     expect(await textOf('Partitions')).toContain('104')
     await expectAccessible(page, 'stream of ranges')
     await page.goto('about:blank')
+  })
+
+  test("a stream's page names its holder, or says that its checkpoint is damaged or missing", async () => {
+    const page = await ui.open('jobs')
+    // A new server has not cached the list of streams.
+    const headlineOf = async (name: string, heading: string): Promise<string[]> => {
+      await using server = await ui.serve({})
+      await page.goto(ui.address(`streams/${name}`, server))
+      await page.getByRole('heading', { name: heading }).waitFor()
+      const texts = await page.locator('.headline :is(.lead, .note)').allInnerTexts()
+      await page.goto('about:blank')
+      return texts
+    }
+    await ui.mesh.fs.put('/arrivals/a', 'a', { parents: true })
+    for await (const _ of ui.mesh.newFiles('/arrivals', { checkpoint: 'held' }))
+      expect(await headlineOf('held', 'Stream held')).toEqual([
+        expect.stringContaining(`It is held by process ${process.pid} on`),
+      ])
+
+    await ui.mesh.fs.put(`${CHECKPOINTS}/broken/${recordName(1)}`, 'not a record', { parents: true })
+    expect(await headlineOf('broken', 'Stream broken')).toEqual([
+      'No program runs it now.',
+      expect.stringContaining('damaged'),
+    ])
+    expect(await headlineOf('absent', 'No such stream.')).toEqual([
+      expect.stringContaining('There is no checkpoint absent.'),
+    ])
   })
 
   test('shows its progress, and is cancelled from its page', async ({ onTestFinished }) => {
