@@ -41,10 +41,12 @@ test('a leader that has become a learner is not its own parent, although it know
 })
 
 test.each([
-  { voterCount: 5, widths: [12, 36, 67] },
-  { voterCount: 1, widths: [3, 9, 27, 80] },
-])('learners below $voterCount voters fill levels of $widths', ({ voterCount, widths }) => {
-  const tree = { ...view, voters: peers.slice(0, voterCount) }
+  { voterCount: 5, fanout: 3, widths: [12, 36, 67] },
+  { voterCount: 1, fanout: 3, widths: [3, 9, 27, 80] },
+  { voterCount: 1, fanout: 1, widths: Array<number>(119).fill(1) },
+  { voterCount: 5, fanout: 0, widths: [115] },
+])('learners below $voterCount voters fill levels that grow by $fanout', ({ voterCount, fanout, widths }) => {
+  const tree = { ...view, fanout, voters: peers.slice(0, voterCount) }
   const depthOf = (peer: PeerId): number =>
     tree.voters.includes(peer) ? 0 : 1 + depthOf(parentsOf(peer, tree)[0]!)
   const levels = Object.groupBy(peers.slice(voterCount), depthOf)

@@ -49,6 +49,11 @@ test('a mesh key in or above the working directory hides no other file, but one 
 
   expect(await match('*')).toEqual(['app/a.txt', 'app/data/b.txt'])
   expect(await match('../**/*.txt')).toEqual(['app/a.txt', 'app/data/b.txt', 'shared/c.txt'])
+
+  // These files have only the root in common with the working directory.
+  using far = new PackageFolder()
+  const path = far.write('f.txt', 'text')
+  expect(await matchingFiles([join(far.directory, '*.txt')], '/elsewhere')).toMatchObject([{ path }])
 })
 
 test('dependencies are resolved transitively, but not into Shoal or workspace packages', () => {
