@@ -207,7 +207,7 @@ describe('tasks in threads', () => {
     const plan = await planOf(context =>
       context
         .range(0, 4, 1, 1)
-        .map(n => n + Math.random())
+        .map(n => n * 2)
         .cache()
         .collect(),
     )
@@ -224,7 +224,7 @@ describe('tasks in threads', () => {
     )
     const second = await other.run({ jobId: 's/2', input: inputOf(0) }, plan)
     if (first.type !== 'result' || second.type !== 'result') return expect.unreachable('both have results')
-    expect(decodeRows(second.bytes)).toEqual(decodeRows(first.bytes))
+    for (const { bytes } of [first, second]) expect(decodeRows(bytes)).toEqual([0, 2, 4, 6])
     expect([used, kept.length, second.metrics.cacheHits]).toEqual([[0], 1, 1])
   })
 
