@@ -454,6 +454,9 @@ export class RDD<T> implements AsyncIterable<T> {
     others: readonly [...{ [I in keyof Others]: RDD<Others[I]> }],
     fn: (...sides: [Elements<T>, ...{ [I in keyof Others]: Elements<Others[I]> }]) => Rows<U>,
   ): RDD<U> {
+    // A bare RDD, as Spark takes it, has a `map` too.
+    if (!Array.isArray(others))
+      throw invalid('zipPartitions() takes the other RDDs in an array: write zipPartitions([other], fn)')
     return this.#derived(partitions.zipPartitions([this.#dataset, ...others.map(RDD.#inside)], fn))
   }
 

@@ -463,6 +463,12 @@ describe('by key', () => {
     expect(() => pairs.union(pairs, undefined)).toThrow(/not undefined/)
   })
 
+  test('zipPartitions rejects an RDD that is not in an array', () => {
+    const numbers = mesh.parallelize([1])
+    // @ts-expect-error the other RDDs are an array
+    expect(() => numbers.zipPartitions(numbers, rows => rows)).toThrow('zipPartitions([other], fn)')
+  })
+
   test('a join returns the same rows whether or not its inputs are co-partitioned', async () => {
     await check(fc.tuple(pairs, pairs), async ([left, right], s) => {
       const [a, b] = [mesh.parallelize(left, 2), mesh.parallelize(right, 3)]
