@@ -28,7 +28,8 @@ function checksumsOf(plan: Plan): Checksums {
   const owners = ownersByFingerprint(plan)
   for (const { cached, fingerprint, partitions } of plan.nodes) {
     if (!cached) continue
-    for (const { snapshot } of owners.get(fingerprint) ?? []) {
+    for (const { snapshot, isTemporary } of owners.get(fingerprint) ?? []) {
+      if (isTemporary) continue
       if (snapshot?.node.fingerprint !== fingerprint || !snapshot.node.isNondeterministic) continue
       snapshot.checksums ??= Array.from({ length: partitions }, () => null)
       known.set(fingerprint, snapshot.checksums)

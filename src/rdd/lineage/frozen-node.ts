@@ -27,6 +27,8 @@ export interface RddMarks {
   name?: string
   /** Where computed partitions are cached; not at all when absent. */
   level?: StorageLevel
+  /** Shoal has persisted it for one action, so the program never sees two computations of its rows. */
+  isTemporary?: true
   /** Fingerprints under which peers may cache it, for unpersist. */
   cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */

@@ -28,6 +28,7 @@ export class TemporaryCache implements Disposable {
     // The random argument gives it a fingerprint of its own: no other action reads or releases this cache.
     const own = { op: 'map', fn: builtin('identity', [], [randomUUID()]) } as const
     this.dataset = derived(parent, steps(parent.lineage, label, [own]))
+    this.dataset.lineage.marks.isTemporary = true
     persist(this.dataset, 'DISK_ONLY')
   }
 

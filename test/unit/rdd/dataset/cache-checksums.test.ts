@@ -62,3 +62,12 @@ test('a function may read the clock if its rows do not depend on it', async () =
     .cache()
   expect([await timed.sum(), await timed.sum()]).toEqual([36, 36])
 })
+
+test("an action's own cache may lose random rows, since the program has not seen them", async () => {
+  await using mesh = withFullCache()
+  await mesh
+    .range(9)
+    .map(() => ({ r: Math.random() }))
+    .saveAsParquet('/drawn')
+  expect(await mesh.parquet('/drawn').count()).toBe(9)
+})
