@@ -67,7 +67,8 @@ function enrichment(draft: Draft): string {
   return draft.choose(
     [3, () => 'calls.add(1)'],
     [2, () => `${sharedList()}[row.id]`],
-    [1, () => `${sharedList()}.push(1)`],
+    // Only a change through an argument outlasts its job, and so shows whether a shuffle was reused.
+    [1, () => `(list => list.push(1))(${sharedList()})`],
     [1, () => `++${sharedObject()}.n`],
     [2, () => effect(new Scope(draft), () => 'row.id')],
     [2, () => `${draft.declare('helper', pureHelper(draft))}(row)`],

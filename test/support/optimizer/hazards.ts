@@ -166,7 +166,8 @@ export function effect(scope: Scope, operand: () => string): string {
     [3, () => `log.add(${operand()})`],
     [row !== undefined && 0.5, () => `log.add({ ...${row!.text} })`],
     [2, () => `tally.add(String(${operand()}))`],
-    [1, () => `${draft.declare('shared', 'mesh.broadcast([])')}.value.push(1)`],
+    // A job that only writes to a broadcast is refused.
+    [1, () => `Boolean(${draft.declare('shared', 'mesh.broadcast([])')}.value.push(1))`],
     [1, () => `${draft.declare('shared', 'mesh.broadcast(/./g)')}.value.test('ab')`],
     [4, () => 'Math.random()'],
     [1, () => `${draft.declare('helper', '() => Math.floor(Math.random() * 4)')}()`],
