@@ -199,7 +199,7 @@ test('the REPL has the commands .status, .report and .fsck', async () => {
   session.type('.fsck nowhere')
   await session.expect(/error INVALID_PATH[^]*shoal> /)
   session.type('.report')
-  await session.expect(/^p6: up/m)
+  await session.expect(/^p6: up[^]*shoal> /m)
   session.type('(await mesh.report()).peers.length')
   await session.expect(/\b6\b[^]*shoal> /)
   session.press(KEYS.ctrlD)
