@@ -9,7 +9,7 @@ const NOT_FOR_USERS: Readonly<Record<string, readonly string[]>> = {
   DatasetContext: ['ownCheckpoints'],
   Broadcast: ['carried', 'functions', 'markChanged', 'needsCopy', 'packages', 'ref', 'shipped', 'source'],
   Accumulator: ['merge', 'shipped'],
-  SharedHandle: ['functions', 'packages'],
+  SharedHandle: ['functions', 'markChanged', 'packages'],
 }
 
 /** A variable of the session. Node's globals and a notebook's `mesh` have getters, which are safe. */
