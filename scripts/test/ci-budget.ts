@@ -22,5 +22,5 @@ export function sharesOf(table: CostTable): Record<Group, number> {
   const totalSeconds = table.values().reduce((sum, { seconds }) => sum + seconds, 0)
   const budgetSeconds = Math.min(BUDGET_FRACTION * totalSeconds, BUDGET_SECONDS_MAX)
   const share = (percent: number): number => Math.round((budgetSeconds * percent) / 100)
-  return { core: share(28), commit: share(44), changed: share(14), rotated: share(14) }
+  return { core: share(32), commit: share(42), changed: share(13), rotated: share(13) }
 }
