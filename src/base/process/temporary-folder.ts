@@ -16,7 +16,8 @@ export function makeTemporaryFolder(prefix: string): string {
 
 /** Explains a failed write below the system's temporary directory, which may be read-only, full or missing. */
 export function temporaryFileError(cause: unknown): ShoalError<'LOCAL_FILE'> {
-  const [path, reason] = [tmpdir(), messageOf(cause)]
+  const path = tmpdir()
+  const reason = messageOf(cause)
   const text = `cannot use temporary files in ${path} (set ${isWindows() ? 'TEMP' : 'TMPDIR'} to a writable directory): ${reason}`
   return new ShoalError('LOCAL_FILE', { path, reason }, text, { cause })
 }

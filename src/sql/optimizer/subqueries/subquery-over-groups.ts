@@ -90,7 +90,8 @@ function namedKeys(
   const columnNameOf = (key: Expression): string => nameParts(key).at(-1)!
   const passed = new Map<string, Expression>()
   for (const key of columns) {
-    const [name, meaning] = [columnNameOf(key), meaningOf(key)]
+    const name = columnNameOf(key)
+    const meaning = meaningOf(key)
     if (folded(name) === folded(alias))
       throw new NotDistributable(`${name} would name both a key and the table of the groups`)
     const namesakes = [
