@@ -10,6 +10,12 @@ import { registerPositions, type PositionMap } from './stack-frames.ts'
 const MAP_COMMENT = /^\/\/# sourceMappingURL=(\S+)\s*$/gm
 const INLINE = 'data:application/json;base64,'
 
+/** A source map may consist of other maps. */
+interface IndexMap {
+  sources?: string[]
+  sections?: { map: IndexMap }[]
+}
+
 /**
  * Reads the source map of a file.
  * @param reference A `data:` URL, or one relative to the file.
@@ -42,6 +48,18 @@ function referenceIn(text: string): string | undefined {
 export function sourceMapIn(file: string, text: string): PositionMap | undefined {
   const reference = referenceIn(text)
   return reference === undefined ? undefined : readSourceMap(file, reference)
+}
+
+/** The URLs of the files that were compiled into a bundle. Empty unless it names a readable map in a file. */
+export function sourcesIn(file: string, text: string): string[] {
+  const reference = referenceIn(text)
+  if (reference === undefined) return []
+  const url = new URL(reference, pathToFileURL(file))
+  const sourcesOf = ({ sources = [], sections = [] }: IndexMap): string[] => [
+    ...sources.map(source => new URL(source, url).href),
+    ...sections.flatMap(({ map }) => sourcesOf(map)),
+  ]
+  return orUndefined(() => sourcesOf(JSON.parse(readFileSync(url, 'utf8')))) ?? []
 }
 
 /** Appends the map that a module names, because workers do not have that file. */

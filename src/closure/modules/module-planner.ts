@@ -14,6 +14,7 @@ import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import { indexScopesOf } from '../program/scope-index.ts'
+import { nextSources } from '../program/next-sources.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import { covers } from '../program/path-uses.ts'
 import { isPassed } from '../program/progress.ts'
@@ -45,7 +46,9 @@ import {
   isLate,
   isOrdinaryCall,
   isRepeatable,
+  settingRefusal,
   settingsOf,
+  settingWarning,
   type Setting,
 } from './settings.ts'
 import { shipmentOf, type Shipment } from './shipping.ts'
@@ -90,6 +93,8 @@ export class ModulePlanner {
   readonly #refusals: string[] = []
   /** The folders of the packages that tasks use. */
   readonly #used: Set<string | undefined>
+  /** The sources of a Next.js server, which workers cannot run. */
+  readonly #bundled: OwnModule[]
   readonly #warnings: string[] = []
   #isIndexed = false
 
@@ -113,11 +118,14 @@ export class ModulePlanner {
     const imported = [...withImports(...this.#needed, ...this.#configuring)]
       .flatMap(packagesOf)
       .flatMap(dependenciesOf)
-    this.#used = new Set([...named, ...declared, ...imported].map(({ root }) => root))
+    const used = [...named, ...declared, ...imported]
+    this.#used = new Set(used.map(({ root }) => root))
+    this.#bundled = nextSources(this.#all, [...new Set(used.map(({ name }) => name))])
   }
 
   plan(roots: ReadonlySet<unknown>): { modules: JobModules | undefined; warnings: string[] } {
     for (const module of this.#all) this.#findSettings(module)
+    for (const module of this.#bundled) this.#refuseSettings(module)
     for (const [module, packages] of bareRegistrations(this.#all)) {
       if (!packages.some(this.#isUsed) || !isRunnable(module)) continue
       this.#configuring.add(module)
@@ -250,12 +258,10 @@ export class ModulePlanner {
     // A cell may have failed before the line, and cannot be taken back.
     const hasRun = module.format !== 'cell' && isRepeatable(setting) ? isPassed(module, mention) : undefined
     if (hasRun === false) return
-    const lead = `${module.placeOf(mention.start)}: workers do not run this line, which`
     if (hasRun === true) {
       const repeated = repeatedSetting(module, setting)
       if (repeated !== undefined) this.#repeated.push(repeated)
-      else if (isCertain(setting))
-        this.#refusals.push(`${lead} configures ${name.package}; put it into everywhere(() => …)`)
+      else if (isCertain(setting)) this.#refusals.push(settingRefusal(module, setting))
       // Workers call the functions of `everywhere` later, so one of these may undo the setting.
       const mayConflict = everywhereCalls.some(({ closure }) =>
         closure.packages.some(({ root }) => root === name.place?.root),
@@ -264,7 +270,16 @@ export class ModulePlanner {
     }
     // The call of `main()` need not say again what is said of a line inside it.
     if (all.some(each => each !== setting && each.mention === setting.effect.mention)) return
-    this.#warnings.push(`${lead} may configure ${name.package}; if it does, put it into everywhere(() => …)`)
+    this.#warnings.push(settingWarning(module, setting))
+  }
+
+  /** Nothing shows whether a module in a bundle has run, so workers cannot repeat its settings. */
+  #refuseSettings(module: OwnModule): void {
+    for (const setting of settingsOf(module)) {
+      if (!this.#isUsed(setting.package) || isOrdinaryCall(setting)) continue
+      if (isCertain(setting)) this.#refusals.push(settingRefusal(module, setting))
+      else this.#warnings.push(settingWarning(module, setting))
+    }
   }
 
   /**
@@ -300,7 +315,8 @@ export class ModulePlanner {
       if (this.#configuring.has(module) || this.#groups.some(({ modules }) => modules.has(module)))
         steps.push(this.#moduleStep(module))
     }
-    for (const module of [...this.#all.filter(({ isEntry }) => isEntry), ...this.#all]) visit(module)
+    const entries = this.#all.filter(({ isEntry }) => isEntry)
+    for (const module of [...entries, ...this.#all, ...this.#bundled]) visit(module)
     return steps
   }
 

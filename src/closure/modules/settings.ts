@@ -153,3 +153,17 @@ export function isInJob({ module, mention }: ModuleMention): boolean {
     jobSources.has(module.text.slice(start, end).replace(/^static\s+/, '')),
   )
 }
+
+/** The reason to refuse a job whose workers lack a setting that is certain. */
+export function settingRefusal(module: OwnModule, { mention, package: name }: Setting): string {
+  return `${notRun(module, mention)} configures ${name.package}; put it into everywhere(() => …)`
+}
+
+/** The warning about a statement that workers do not run, and that may be a setting. */
+export function settingWarning(module: OwnModule, { mention, package: name }: Setting): string {
+  return `${notRun(module, mention)} may configure ${name.package}; if it does, put it into everywhere(() => …)`
+}
+
+function notRun(module: OwnModule, { start }: Mention): string {
+  return `${module.placeOf(start)}: workers do not run this line, which`
+}

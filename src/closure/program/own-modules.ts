@@ -152,7 +152,7 @@ export function targetOf(url: string): Target | undefined {
   return module === undefined ? { kind: 'file', file } : { kind: 'own', module }
 }
 
-function isOwn(url: string): boolean {
+export function isOwn(url: string): boolean {
   return (
     url.startsWith('file:') &&
     !url.includes('/node_modules/') &&

@@ -96,7 +96,7 @@ describe.runIf(testsNext)('Next.js', { timeout: INSTALL_TIMEOUT_MS }, () => {
   })
 
   test('a production build runs jobs', async () => {
-    const external = { ...env, EXTERNAL: 'shoal,zod' }
+    const external = { ...env, EXTERNAL: 'shoal,zod,dayjs,decimal.js' }
     expect(await project.run('next build', external)).toMatchObject({ code: 0 })
     const server = project.start('next start -H 127.0.0.1 -p 0', { ...external, ...meshVariables() })
     const closed = once(server, 'close')
@@ -113,6 +113,10 @@ describe.runIf(testsNext)('Next.js', { timeout: INSTALL_TIMEOUT_MS }, () => {
       crypto: hash('md5', '4'),
       schema: expect.stringContaining('everywhere('),
       everywhere: 4,
+      setting: expect.stringContaining(
+        'money.ts:3: workers do not run this line, which configures decimal.js',
+      ),
+      settingEverywhere: 'Mai',
     })
   })
 })
